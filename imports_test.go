@@ -25,7 +25,7 @@ var rooms = []string{
 	"ranks/find", "ranks/folder", "ranks", "ranks/sink", "ranks/checkpoint", "ranks/group", "ranks/meter", "ranks/plan",
 	"internal/recipe/compute", "internal/recipe", "internal/raster/formats", "internal/raster",
 	"internal/raster/mosaic", "internal/raster/python", "internal/raster/polygons", "internal/raster/view",
-	"internal/raster/source", "internal/raster/chunkrows", "internal/raster/resample", "internal/worker", "internal/storage",
+	"internal/raster/source", "internal/raster/chunkrows", "internal/raster/resample", "internal/worker", "internal/rankstats", "internal/storage",
 	"kernels", "kernels/internal", "internal/codec", "internal/samples", "internal/codec/icc", "internal/metadata",
 	"kernels/orient", "kernels/dtype", "kernels/simd",
 	"comm", "hostfiles",

@@ -14,6 +14,7 @@ import (
 	"halorun/internal/scratch"
 	"halorun/job/member"
 	"halorun/launcher/observe/messages"
+	"halorun/ranks"
 	"halorun/ranks/folder"
 )
 
@@ -49,11 +50,9 @@ func (a *askedJob) dealOut(ctx context.Context) error {
 		a.dispatcher.End()
 	})
 
-	c := a.launchConfig()
-	c.Progress = a.Board.Progress
-	err = a.launch(ctx, member.Spec{Folder: &j}, c)
+	err = a.launch(ctx, member.Spec{Folder: &j}, a.launchConfig(), func(uint32, string, *ranks.Result) {})
 	if a.ranks != nil {
-		_, err = a.release(ctx, err)
+		err = a.release(ctx, err)
 	}
 	stop(err)
 	return err

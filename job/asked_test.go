@@ -5,6 +5,7 @@ import (
 	"os"
 	"testing"
 
+	"halorun/ranks"
 	"halorun/ranks/folder"
 )
 
@@ -15,7 +16,7 @@ func TestAskedImages(t *testing.T) {
 	one.Format = "raw"
 	var pixels []byte
 	var errGood, errBad error
-	o := Request{Many: new(Many), Launch: s.Launch, Split: folder.DefaultLarge, Ask: func(ctx context.Context, compute Compute) {
+	o := Request{Many: new(Many), Launch: s.Launch, Options: ranks.Options{Split: folder.DefaultLarge}, Ask: func(ctx context.Context, compute Compute) {
 		_, errBad = compute(ctx, one, folder.Entry{In: s.path("none.pgm")})
 		pixels, errGood = compute(ctx, one, folder.Entry{In: s.Input})
 	}}

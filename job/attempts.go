@@ -13,7 +13,7 @@ import (
 
 // removeAttempts follows the commit of OUTPUT. Engines repeat a stopped command without option resume, so the same job may have
 // left drafts under other IDs. Those of other jobs, and of attempts that still run, stay with a warning.
-func (r *run) removeAttempts(ctx context.Context, own *jobs.Job) {
+func removeAttempts(ctx context.Context, r *run, own *jobs.Job) {
 	if r.Checkpoint.Root == "" {
 		return
 	}

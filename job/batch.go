@@ -24,6 +24,7 @@ import (
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe"
 	"halorun/launcher/roster"
+	"halorun/ranks"
 	"halorun/ranks/checkpoint"
 	"halorun/ranks/checkpoint/journal"
 	"halorun/ranks/folder"
@@ -111,7 +112,7 @@ func (b *batch) openRecord(ctx context.Context, j *jobs.Job, open []string, chec
 	if b.Checkpoint.Mode == checkpoint.Off {
 		return nil
 	}
-	rec := b.newRecord()
+	rec := b.owner.newRecord()
 	rec.job = j
 	if err := check(rec); err != nil {
 		return err
@@ -176,7 +177,7 @@ func (b *batch) ranksJob() folder.Job {
 		ID: b.report.Job, Store: b.Store, Output: b.into, Temp: b.temp,
 		Recipe: b.recipe, Features: b.features, Table: b.Table != "", Outlines: b.needsOutlines(), Update: b.checksums,
 		Encoder:   b.encoder,
-		Resources: b.Resources, ImageMemory: folder.ImageMemoryOf(b.Memory), TileRows: b.TileRows, Fsync: b.Fsync, Large: b.Split,
+		Resources: b.Resources, Options: b.Options, ImageMemory: folder.ImageMemoryOf(b.Memory),
 		FailFast: b.Many.FailFast, Patience: folder.DefaultPatience, Checkpoint: b.record.checkpoint(b.journal.attempt),
 		Restarts: b.Launch.MaxRestarts, RestartsInRow: b.Launch.RestartsInRow,
 	}
@@ -201,8 +202,9 @@ func (b *batch) runRanks(ctx context.Context) error {
 		c.BeginAfter = launcher.QuickStart
 	}
 	// Each collection scans the goroutines of all ranks.
-	defer machine.CollectSeldom(min(len(c.Placement), 64) << 19)()
-	if err := b.launch(ctx, member.Spec{Folder: new(b.ranksJob()), Orphans: b.record.wantedOrphans()}, c); err != nil {
+	defer machine.CollectSeldom(min(len(b.placement), 64) << 19)()
+	spec := member.Spec{Folder: new(b.ranksJob()), Orphans: b.record.wantedOrphans()}
+	if err := b.launch(ctx, spec, c, b.progress); err != nil {
 		return err
 	}
 	defer await(b.Request, "all images have ended; waiting for the disk of their journal")()
@@ -215,15 +217,15 @@ func (b *batch) runRanks(ctx context.Context) error {
 
 // launchConfig makes the launcher serve its ranks from the dispatcher.
 func (b *batch) launchConfig() launcher.Config {
-	c := b.Launch
+	c := launcher.Config{Setup: b.Launch}
 	c.Saving = b.saveHandler(b.record, b.dispatcher.Save)
 	if b.temp != "" {
 		c.Remove = append([]string{b.temp}, c.Remove...)
 	}
-	c.Progress, c.Excused, c.Traffic = b.progress, b.dispatcher.Excused, b.dispatcher.Traffic
+	c.Excused, c.Traffic = b.dispatcher.Excused, b.dispatcher.Traffic
 	c.Measure = func(lost []byte, _ [][]byte) (float64, bool) {
 		done, _ := b.dispatcher.Pixels()
-		return done, hasWorked(lost)
+		return done, decodeResult(lost).HasWorked()
 	}
 
 	blame := make(chan roster.Blame, 64)
@@ -239,8 +241,7 @@ func (b *batch) launchConfig() launcher.Config {
 }
 
 // progress evaluates a rank's latest result.
-func (b *batch) progress(rank int, member uint32, host string, result []byte) {
-	b.Board.Progress(rank, member, host, result)
+func (b *batch) progress(member uint32, host string, result *ranks.Result) {
 	b.record.progress(member, host, result)
 	if b.tally.follow(b.dispatcher) != nil {
 		return // the error is reported at the end of the job
@@ -284,7 +285,7 @@ func (b *batch) countImages(begun float64) {
 // summarize releases the ranks, and reports how the images have ended. It returns err, or the reason why ctx has caused it.
 func (b *batch) summarize(ctx context.Context, err error) error {
 	if b.ranks != nil {
-		_, err = b.release(ctx, err)
+		err = b.release(ctx, err)
 	}
 	b.queue.close()
 	if isA[interrupted](err) && b.record != nil {
@@ -322,7 +323,7 @@ func (b *batch) close(ctx context.Context, err error) {
 		b.drafts.remove()
 	}
 	if err == nil && b.record != nil {
-		b.removeAttempts(ctx, b.record.job)
+		removeAttempts(ctx, b.run, b.record.job)
 	}
 }
 

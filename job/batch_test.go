@@ -31,6 +31,7 @@ import (
 	"halorun/job/listing"
 	"halorun/launcher"
 	"halorun/launcher/jobs"
+	"halorun/ranks"
 	"halorun/ranks/checkpoint"
 	"halorun/ranks/checkpoint/journal"
 	"halorun/ranks/folder"
@@ -43,6 +44,7 @@ type gallery struct {
 	t     *testing.T
 	dir   string
 	store *remotetest.Server // nil until address is called
+	head  *jobs.Head
 
 	mu       sync.Mutex
 	messages []string // of the latest job
@@ -55,8 +57,8 @@ func newGallery(t *testing.T, names ...string) *gallery {
 	g.must(err)
 	g.dir = dir
 	g.Request = Request{
-		Input: g.path("in"), Output: g.path("out"), Many: &Many{End: '\n', Dir: dir}, Split: 10_000,
-		Recipe: recipe.Recipe{Ops: []string{"invert"}}, Launch: launcher.Config{Size: 1},
+		Input: g.path("in"), Output: g.path("out"), Many: &Many{End: '\n', Dir: dir}, Options: ranks.Options{Split: 10_000},
+		Recipe: recipe.Recipe{Ops: []string{"invert"}}, Launch: launcher.Setup{Size: 1},
 		Checkpoint: Checkpoint{Mode: checkpoint.Auto, Root: g.path(".jobs")}, Log: slog.New(slog.NewJSONHandler(g, nil)),
 	}
 	g.Scratch = dir
@@ -244,7 +246,9 @@ func (g *gallery) planned() string {
 func (g *gallery) inspect() prepared {
 	g.t.Helper()
 	g.clearLog()
-	job, err := newRun(g.withDefaults(), func(error) {}).inspect(g.t.Context())
+	r := newRun(g.withDefaults(), func(error) {})
+	r.owner.head = g.head
+	job, err := r.inspect(g.t.Context())
 	g.must(err)
 	return job
 }
@@ -256,6 +260,7 @@ func (g *gallery) runWith(step string, before func(job prepared, stop context.Ca
 	ctx, stop := context.WithCancelCause(g.t.Context())
 	defer stop(nil)
 	r := newRun(g.withDefaults(), stop)
+	r.owner.head = g.head
 	usage := r.watch(ctx)
 	job, err := r.inspect(ctx)
 	g.must(err)

@@ -22,7 +22,7 @@ type codeWatch struct {
 }
 
 func newCodeWatch(o *Request, known *environments) *codeWatch {
-	return &codeWatch{hasReader: o.Read.Reader != nil, environments: known, warn: func(lines ...notice.Text) {
+	return &codeWatch{hasReader: o.Read.Reader != nil, environments: known, stopOpening: func() {}, warn: func(lines ...notice.Text) {
 		for _, line := range lines {
 			o.Log.Warn(messages.OneLine(o.Words(line)))
 		}

@@ -13,7 +13,7 @@ import (
 
 func TestRanksReportTheirEnvironments(t *testing.T) {
 	told := new(toldLines)
-	c := launcher.Config{Answer: func(_ context.Context, question []byte) []byte { return question }}
+	c := launcher.Config{Services: launcher.Services{Answer: func(_ context.Context, question []byte) []byte { return question }}}
 	newCodeWatch(&Request{Log: told.logger()}, newEnvironments()).checkCode(&c, nil)
 	if c.SpareCheck != nil {
 		t.Error("spare hosts try code that the job does not have")

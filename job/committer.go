@@ -98,7 +98,11 @@ func (t *ownedTarget) Commit(ctx context.Context, durable bool) error {
 
 // Abort does not wait for a store that fails. The draft then stays in the job's description.
 func (t *ownedTarget) Abort(ctx context.Context) {
-	if t.committed || t.committer.owner.mayAbort() {
+	var err error
+	if !t.committed {
+		err = t.committer.owner.confirmAbort()
+	}
+	if err == nil {
 		t.Target.Abort(ctx)
 	}
 }

@@ -23,7 +23,7 @@ func TestConvert(t *testing.T) {
 		dir := t.TempDir()
 		run := func(o job.Request) {
 			t.Helper()
-			o.Launch = launcher.Config{Size: size}
+			o.Launch = launcher.Setup{Size: size}
 			if report, err := job.Run(t.Context(), o); err != nil || report.Ops == nil {
 				t.Fatalf("%+v, %v", report, err)
 			}

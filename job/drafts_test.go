@@ -16,7 +16,7 @@ import (
 func (s *imageSite) siteDrafts(j *jobs.Job) *drafts {
 	s.Many = new(Many)
 	r := newRun(s.withDefaults(), nil)
-	rec := r.newRecord()
+	rec := r.owner.newRecord()
 	rec.job, rec.disk.save = j, func(*jobs.Job, string) error { return nil }
 	s.Cleanup(func() { rec.end(nil) })
 	return r.newDrafts(rec, nil)

@@ -341,7 +341,7 @@ func TestResumeAcrossVersions(t *testing.T) {
 		s := newImageSite(t)
 		set, err := links.DescribeFiles(t.Context(), s.Store, s.writeVRT("in.vrt", "in.pgm"))
 		s.must(err)
-		now := s.withDefaults().newRecord()
+		now := newRun(s.withDefaults(), nil).owner.newRecord()
 		now.job = &jobs.Job{ID: "00000002", Version: "2", Input: set.Root, Output: s.Output, Sample: []byte("ab")}
 		s.must(now.recordLinks(t.Context(), set))
 
@@ -452,7 +452,7 @@ func TestNoNewStartWhileAnUploadStays(t *testing.T) {
 		}
 		id := s.leaveHalfDone()
 		s.server.ReadOnly = true
-		rec := s.withDefaults().newRecord()
+		rec := newRun(s.withDefaults(), nil).owner.newRecord()
 		rec.job = &jobs.Job{ID: NewID()}
 		if err := rec.restart(t.Context(), s.jobs()[0]); err == nil || !s.hasJob(id) || (Status(err) == StatusOptions) != inStore {
 			t.Errorf("checkpoints in a store: %t; status %d, %v", inStore, Status(err), err)

@@ -7,9 +7,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
-	"sync"
 	"syscall"
-	"time"
 
 	"halorun/internal/sleep"
 	"halorun/internal/storage"
@@ -25,12 +23,20 @@ import (
 
 // Election runs a job whose head other machines may replace. Package jobs has its laws.
 type Election struct {
-	Request *Request // each attempt finds its Head in it
-	// Attempt calls Run, with a new Fleet each time.
-	Attempt func(context.Context) (*Report, error)
+	Request *Request // changes between attempts
+	// Attempt calls Role.Run, with a new Fleet each time.
+	Attempt func(context.Context, Role) (*Report, error)
 	// StandBy is called when this process begins to wait for another head. waiting says why.
 	StandBy func(waiting string) (sees func(job, host string), done func())
 	Grows   bool // the job uses the machines of a provider
+}
+
+// Role is what an Election grants to one attempt. The zero Role is that of a head that no other machine can replace.
+type Role struct {
+	Head *jobs.Head
+	// lead, unless nil, returns the Head for a job that turns out to need a record. Other machines may
+	// find that in a shared home folder.
+	lead func() *jobs.Head
 }
 
 // ErrCutOff ends the attempt of a head that has lost all hosts, so that a standby tries.
@@ -47,7 +53,6 @@ func (e Election) Run(ctx context.Context) (*jobs.Outcome, error) {
 	}
 
 	for {
-		o.Checkpoint.Head = head
 		if head.Succeeds() {
 			o.Launch.SkipUnreachable = true // the former head may be among the hosts
 		}
@@ -91,7 +96,7 @@ func (e Election) Run(ctx context.Context) (*jobs.Outcome, error) {
 func (e Election) attempt(ctx context.Context, head *jobs.Head) (*Report, error) {
 	o := e.Request
 	if head == nil || o.Launch.OutageWait < 0 {
-		return e.Attempt(ctx)
+		return e.Attempt(ctx, Role{Head: head})
 	}
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
@@ -106,7 +111,7 @@ func (e Election) attempt(ctx context.Context, head *jobs.Head) (*Report, error)
 			stop(ErrCutOff)
 		}
 	}
-	return e.Attempt(ctx)
+	return e.Attempt(ctx, Role{Head: head})
 }
 
 // awaitSuccessor returns the new Head of a deposed one whose successor fails, or nil.
@@ -129,14 +134,14 @@ func (e Election) RunAlone(ctx context.Context, isShared func() bool) error {
 	tenure, lost, stop := e.newTenure(ctx)
 	defer stop()
 	var head *jobs.Head
-	e.Request.Checkpoint.Lead = func() *jobs.Head {
+	lead := func() *jobs.Head {
 		if head == nil && isShared() {
 			head, _ = e.candidate(tenure, lost).Lead(tenure) // the job's record meets the error, too
 		}
 		return head
 	}
 
-	report, err := e.Attempt(tenure)
+	report, err := e.Attempt(tenure, Role{lead: lead})
 	if head != nil {
 		head.End(Ending(e.Request, report.Job, err))
 	}
@@ -232,20 +237,4 @@ func stateOf(err error) string {
 		return observe.Failed
 	}
 	return observe.Done
-}
-
-type progressFunc = func(rank int, member uint32, host string, result []byte)
-
-// notingWork tells a head when its ranks work: they have finished something, or have outlived the errors of their
-// first plan. A rank that still loads the user's code has no epoch.
-func notingWork(head *jobs.Head, progress progressFunc) progressFunc {
-	const startTime = 3 * time.Second
-	planned := sync.OnceValue(time.Now)
-	return func(rank int, member uint32, host string, result []byte) {
-		hasPlan := (&observe.Rank{Result: result}).Part().Epoch > 0
-		if hasWorked(result) || (hasPlan && time.Since(planned()) > startTime) {
-			head.RanksWork()
-		}
-		progress(rank, member, host, result)
-	}
 }

@@ -20,6 +20,7 @@ import (
 	"halorun/job/member"
 	"halorun/launcher"
 	"halorun/launcher/roster"
+	"halorun/ranks"
 )
 
 // host returns a host that pretend starts on this machine. With a port, its name is not looked up.
@@ -35,7 +36,7 @@ func pretend(t *testing.T, o *job.Request) *launcher.Fleet {
 		t.Fatal(err)
 	}
 	const ssh = `for a; do h=$last last=$a; done; case $h in down) exit 255;; broken) cd /;; esac; exec sh -c "$last"`
-	o.Launch = launcher.Config{
+	o.Launch = launcher.Setup{
 		Hosts: []hostfiles.Host{host("first", 1)}, Placement: []int{0}, SSH: []string{"sh", "-c", ssh, "ssh"}, RemotePath: self,
 		Dir: "../job", Fleet: launcher.NewFleet(),
 	}
@@ -79,7 +80,7 @@ func TestHostsComeAndGo(t *testing.T) {
 			t.Parallel()
 			rng := rand.New(rand.NewPCG(seed, i))
 			o := job.Request{
-				Input: in, TileRows: 16, Resources: machine.Resources{Threads: 1 + rng.IntN(2)}, Recipe: recipe.Recipe{Format: []string{"ppm", "jpg"}[i%2], Ops: [][]string{{"blur:size=9"}, {"blur:size=5", "edges", "dilate"}, {"equalize", "flip", "sharpen"}}[rng.IntN(3)]}, Launch: launcher.Config{Size: 1},
+				Input: in, Options: ranks.Options{TileRows: 16}, Resources: machine.Resources{Threads: 1 + rng.IntN(2)}, Recipe: recipe.Recipe{Format: []string{"ppm", "jpg"}[i%2], Ops: [][]string{{"blur:size=9"}, {"blur:size=5", "edges", "dilate"}, {"equalize", "flip", "sharpen"}}[rng.IntN(3)]}, Launch: launcher.Setup{Size: 1},
 			}
 			stack := i == seed%2
 			if stack {
@@ -119,7 +120,7 @@ func TestHostsComeAndGo(t *testing.T) {
 // A change that is impossible is refused with its reason, and the job goes on.
 func TestRefusedChanges(t *testing.T) {
 	t.Parallel()
-	o := job.Request{Input: image(t, 64, 20000), Output: filepath.Join(t.TempDir(), "out.ppm"), TileRows: 1, Recipe: recipe.Recipe{Ops: []string{"invert"}}}
+	o := job.Request{Input: image(t, 64, 20000), Output: filepath.Join(t.TempDir(), "out.ppm"), Options: ranks.Options{TileRows: 1}, Recipe: recipe.Recipe{Ops: []string{"invert"}}}
 	fleet := pretend(t, &o)
 	ctx, stop := context.WithCancel(t.Context())
 	go func() {

@@ -182,7 +182,7 @@ func (r *run) newFolderJob(ctx context.Context) (*folderJob, error) {
 
 // checkWrite returns an error if a store would refuse the outputs or the table.
 func (f *folderJob) checkWrite(ctx context.Context) error {
-	if err := f.checkMount(); err != nil {
+	if err := checkMount(f.Request, f.resultsFolder); err != nil {
 		return outputError(f.Output, err)
 	}
 	probe := f.failedList()
@@ -196,15 +196,15 @@ func (f *folderJob) checkWrite(ctx context.Context) error {
 }
 
 // checkMount returns an error if the results would go to a mount that cannot take them.
-func (f *folderJob) checkMount() error {
-	if f.Store.IsRemote(f.resultsFolder) {
+func checkMount(o *Request, results string) error {
+	if o.Store.IsRemote(results) {
 		return nil
 	}
-	mount := files.MountAt(f.resultsFolder)
-	if f.Many.Update { // its journal lies there
-		return cmp.Or(mount.CheckAmends(), mount.Check(f.FolderFormat() != ""))
+	mount := files.MountAt(results)
+	if o.Many.Update { // its journal lies there
+		return cmp.Or(mount.CheckAmends(), mount.Check(o.FolderFormat() != ""))
 	}
-	return mount.Check(f.FolderFormat() != "")
+	return mount.Check(o.FolderFormat() != "")
 }
 
 func (f *folderJob) openFolderRecord(ctx context.Context) error {
@@ -235,7 +235,7 @@ func (f *folderJob) take(ctx context.Context, q *queue, e *folder.Entry, name st
 	}
 	err := f.checkEntry(ctx, q.listPass, e)
 	if err == nil {
-		err = f.keepFormer(q.listPass, e)
+		err = keepFormer(f.batch, q.listPass, e)
 	}
 	if err == nil {
 		f.protect(ctx, q.listPass, e)
@@ -251,20 +251,20 @@ func (f *folderJob) take(ctx context.Context, q *queue, e *folder.Entry, name st
 }
 
 // keepFormer makes a backup if an image replaces the result of another one that is gone.
-func (f *folderJob) keepFormer(l *listPass, e *folder.Entry) error {
+func keepFormer(b *batch, l *listPass, e *folder.Entry) error {
 	former := l.lister.Former(e.Out)
 	if former == "" || !l.lister.Existed(e.Out) {
 		return nil
 	}
 	line := fmt.Sprintf("%s was the result of %s, which is gone, and becomes that of %s", e.Out, path.Base(former), path.Base(e.In))
-	if !f.Overwrite {
-		backup, err := f.committer.keeper.Preserve(storage.Join(f.into, e.Out))
+	if !b.Overwrite {
+		backup, err := b.committer.keeper.Preserve(storage.Join(b.into, e.Out))
 		if err != nil {
 			return fmt.Errorf("its output %s is the result of %s, which is gone, and can get no backup: %w", e.Out, path.Base(former), err)
 		}
 		line += "; the old one is kept as " + path.Base(backup)
 	}
-	f.Log.Warn(messages.OneLine(line))
+	b.Log.Warn(messages.OneLine(line))
 	return nil
 }
 

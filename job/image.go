@@ -40,14 +40,13 @@ type imageJob struct {
 	// ballast is for a folder in a store, each file of which this process signs and lists. Its heap is so
 	// small that half of its time would go to collecting garbage.
 	ballast []byte
-	result  *launcher.Result // once the ranks have ended
 }
 
 // newImageJob inspects INPUT, and prepares the job for it.
 func (r *run) newImageJob(ctx context.Context) (*imageJob, error) {
 	before := ranks.OwnUsage()
 	defer func() {
-		u := ranks.OwnUsage().Since(before)
+		u := ranks.OwnUsage().Minus(before)
 		r.report.opening = u.AgeSeconds - u.CPUSeconds - u.StalledSeconds
 	}()
 
@@ -99,7 +98,7 @@ func (j *imageJob) chooseRanks() {
 		return
 	}
 	j.shrink(img.usableRanks)
-	img.ranks = len(j.Launch.Placement)
+	img.ranks = len(j.placement)
 	worker.StopReaders() // the ranks have their own
 	img.job.Caches.Polygons = nil
 	img.setSectionWidth(compute.WidthFor(img.Image, img.ranks*j.Threads))
@@ -161,20 +160,23 @@ func (j *imageJob) openDrafts(ctx context.Context) (err error) {
 }
 
 // compute implements prepared.
-func (j *imageJob) compute(ctx context.Context) (err error) {
+func (j *imageJob) compute(ctx context.Context) error {
 	if j.FolderFormat() != "" && j.Store.IsRemote(j.Output) {
 		j.ballast = make([]byte, 24<<20)
 	}
 	if j.img.inProcess {
-		j.result, err = j.runInProcess(ctx, j.img)
-		return err
+		return j.runInProcess(ctx, j.img)
 	}
-	return j.launch(ctx, member.Spec{Job: j.img.job, Orphans: j.record.wantedOrphans()}, j.launchConfig())
+	spec := member.Spec{Job: j.img.job, Orphans: j.record.wantedOrphans()}
+	return j.launch(ctx, spec, j.launchConfig(), func(member uint32, host string, result *ranks.Result) {
+		j.followTrial(result.Tried)
+		j.record.progress(member, host, result)
+	})
 }
 
 // launchConfig returns the options for the launcher that only a job on one image needs.
 func (j *imageJob) launchConfig() launcher.Config {
-	c, img := j.Launch, j.img
+	c, img := launcher.Config{Setup: j.Launch}, j.img
 	if img.suitsOneThread() && j.Threads == 1 && j.code == nil {
 		c.Env = append([]string{"GOMAXPROCS=1"}, c.Env...)
 	}
@@ -198,11 +200,6 @@ func (j *imageJob) launchConfig() launcher.Config {
 	c.HeadLost = j.out.pump.restart
 	c.Saving = j.saveHandler(j.record, func() {})
 	c.Measure = measureRows
-	c.Progress = func(rank int, member uint32, host string, result []byte) {
-		j.followTrial(result)
-		j.Board.Progress(rank, member, host, result)
-		j.record.progress(member, host, result)
-	}
 	return c
 }
 
@@ -259,7 +256,7 @@ func (j *imageJob) end(ctx context.Context, err error) error {
 	}
 
 	if j.ranks != nil {
-		j.result, err = j.release(ctx, err)
+		err = j.release(ctx, err)
 	}
 	if tried := j.tried.Load(); tried != nil {
 		j.report.describeOutput(tried.Output)
@@ -281,20 +278,24 @@ func (j *imageJob) end(ctx context.Context, err error) error {
 	if err == nil && j.out.target != nil {
 		input, _ := j.recordedInput() // the job has read it
 		output, _ := storage.Abs(j.Output)
-		j.removeAttempts(ctx, &jobs.Job{Input: input, Output: output, Ops: j.img.Ops})
+		removeAttempts(ctx, j.run, &jobs.Job{Input: input, Output: output, Ops: j.img.Ops})
 	}
 	return err
 }
 
 // logFindings logs what the ranks have found while they computed the image.
 func (j *imageJob) logFindings() {
-	j.report.Seams = seamsIn(j.result)
-	j.notices.ofInput(raster.DamageNotices(damageIn(j.result), j.img.job.Read.With))
-	j.notices.ofInput(notice.Plain(append(findingsIn(j.result).Notices(), j.report.stackNotices()...)...))
+	var all ranks.Result
+	for _, p := range j.report.processes {
+		all.Seams, all.Findings, all.Damage = all.Seams.With(p.Seams), all.Findings.With(p.Findings), max(all.Damage, p.Damage)
+	}
+	j.report.Seams = all.Seams.Total()
+	j.notices.ofInput(raster.DamageNotices(all.Damage, j.img.job.Read.With))
+	j.notices.ofInput(notice.Plain(append(all.Findings.Notices(), j.report.stackNotices()...)...))
 	if notice := staleSidecars(j.Output); notice != "" {
 		j.Log.Warn(notice)
 	}
 
 	out := j.img.Output
-	j.Log.Debug("done", "output", j.Output, "width", out.Width, "height", out.Height, "ranks", len(j.result.Ranks))
+	j.Log.Debug("done", "output", j.Output, "width", out.Width, "height", out.Height, "ranks", j.report.Size)
 }

@@ -117,7 +117,7 @@ func TestWhichFailuresCanBeResumed(t *testing.T) {
 		"no work":                   {err: errHalfDone, idle: true},
 		"no work before a shutdown": {err: interrupted{"shuts down"}, idle: true, resumable: true},
 	} {
-		rec := new(Request).newRecord()
+		rec := newRun(new(Request), nil).owner.newRecord()
 		rec.hasResults = !c.idle
 		if c.reader {
 			rec.Read.Reader = new(worker.Reader)

@@ -30,6 +30,7 @@ import (
 type imageSite struct {
 	*testing.T
 	Request
+	role   Role
 	dir    string
 	server *remotetest.Server // nil until the first call of address
 	told   *toldLines
@@ -43,7 +44,7 @@ func newImageSite(t *testing.T) *imageSite {
 	s := &imageSite{T: t, dir: t.TempDir(), told: new(toldLines)}
 	s.Request = Request{
 		Input: s.write("in.pgm", rampPGM(4)), Output: s.path("out.pgm"), Recipe: recipe.Recipe{Ops: []string{"invert"}},
-		Launch: launcher.Config{Size: 1}, Log: s.told.logger(),
+		Launch: launcher.Setup{Size: 1}, Log: s.told.logger(),
 		Checkpoint: Checkpoint{Mode: checkpoint.All, Root: s.path("jobs"), Shared: true},
 	}
 	return s
@@ -203,6 +204,7 @@ func (s *imageSite) attempt(step imageStep) (*Report, error) {
 	ctx, stop := context.WithCancelCause(s.Context())
 	defer stop(nil)
 	r := newRun(s.withDefaults(), stop)
+	r.owner.head, r.owner.lead = s.role.Head, s.role.lead
 	usage := r.watch(ctx)
 
 	steps := func() (err error) {
@@ -230,7 +232,7 @@ func computeHere(ctx context.Context, j *imageJob) (err error) {
 	if j.record != nil {
 		j.img.job.Checkpoint.Dir = j.record.localFolder() // as a rank would find it
 	}
-	j.result, err = j.runInProcess(ctx, j.img)
+	err = j.runInProcess(ctx, j.img)
 	return err
 }
 

@@ -62,11 +62,13 @@ func (f *indexFile) lock(ctx context.Context) (err error) {
 
 // unlock removes the work folder, unless this job or an earlier one can be resumed with it.
 func (f *indexFile) unlock(resumable bool) {
-	if (f.over || f.work.Fresh && !resumable) && !f.owner.hasSuccessor() {
-		f.work.Remove()
-	} else {
-		f.work.Close()
+	end := f.work.Close
+	if f.over || (f.work.Fresh && !resumable) {
+		if err := f.owner.confirmOnDisks(); err == nil {
+			end = f.work.Remove
+		}
 	}
+	end()
 }
 
 // worthResuming returns the error for batch.end: err, or nil if the job is over.

@@ -13,6 +13,7 @@ import (
 	"halorun/internal/platform"
 	"halorun/job/member"
 	"halorun/launcher"
+	"halorun/launcher/observe"
 	"halorun/launcher/roster"
 	"halorun/ranks"
 	"halorun/ranks/meter"
@@ -53,7 +54,7 @@ func (img *image) suitsOneThread() bool {
 const cancelTimeout = 200 * time.Millisecond
 
 // runInProcess does the job of img in this process, as one rank with one thread for each core.
-func (r *run) runInProcess(ctx context.Context, img *image) (*launcher.Result, error) {
+func (r *run) runInProcess(ctx context.Context, img *image) error {
 	began, job := time.Now(), img.job
 	for _, f := range []*ranks.File{&job.Input, &job.Output} {
 		if f.FD == 0 {
@@ -62,7 +63,7 @@ func (r *run) runInProcess(ctx context.Context, img *image) (*launcher.Result, e
 		// Use a duplicate, because the rank closes its files.
 		fd, err := unix.FcntlInt(img.files.files[f.FD-firstFD].Fd(), unix.F_DUPFD_CLOEXEC, 3)
 		if err != nil {
-			return nil, os.NewSyscallError("dup", err)
+			return os.NewSyscallError("dup", err)
 		}
 		f.FD = fd
 	}
@@ -71,10 +72,15 @@ func (r *run) runInProcess(ctx context.Context, img *image) (*launcher.Result, e
 	defer func() { r.report.launched(result) }()
 	world, err := comm.Join(ctx, comm.Config{Size: 1})
 	if err != nil {
-		return result, err
+		return err
 	}
 	rank := ranks.New(began, meter.Probe{})
 	rank.Reuse(img.Image)
+	show := func(result *ranks.Result) []byte {
+		encoded, _ := json.Marshal(result)
+		r.Board.Progress(observe.Rank{Host: host, Result: encoded, Part: result.Part})
+		return encoded
+	}
 	stop := make(chan struct{})
 	defer close(stop)
 	go func() {
@@ -83,14 +89,13 @@ func (r *run) runInProcess(ctx context.Context, img *image) (*launcher.Result, e
 			case <-stop:
 				return
 			case <-time.After(200 * time.Millisecond):
-				done, _ := json.Marshal(rank.Result())
-				r.Board.Progress(0, 0, host, done)
+				show(rank.Result())
 			}
 		}
 	}()
 	type end struct {
 		err    error
-		result any
+		result *ranks.Result
 	}
 	ended := make(chan end, 1)
 	go func() {
@@ -105,11 +110,10 @@ func (r *run) runInProcess(ctx context.Context, img *image) (*launcher.Result, e
 		select {
 		case last = <-ended:
 		case <-time.After(cancelTimeout):
-			return result, context.Cause(ctx)
+			return context.Cause(ctx)
 		}
 	}
-	done, _ := json.Marshal(last.result)
-	r.Board.Progress(0, 0, host, done)
+	done := show(last.result)
 	result.Ranks = []roster.RankResult{{Host: host, PID: os.Getpid(), Threads: job.Threads, MaxRSSBytes: platform.This.MaxRSS(), Result: done}}
-	return result, member.Cause(last.err)
+	return member.Cause(last.err)
 }

@@ -61,7 +61,7 @@ type inspector struct {
 func (s *inspector) inspect(ctx context.Context) (*image, error) {
 	asked, err := s.withFormat()
 	img := &image{ranks: len(s.Launch.Placement)}
-	img.job = ranks.Job{Recipe: asked, Findings: recipe.Findings{Parent: s.Parent}, Resources: s.Resources, TileRows: s.TileRows, Fsync: s.Fsync}
+	img.job = ranks.Job{Recipe: asked, Findings: recipe.Findings{Parent: s.Parent}, Resources: s.Resources, Options: s.Options}
 	if err != nil {
 		return img, err
 	}
@@ -108,7 +108,7 @@ func (s *inspector) completeJob(ctx context.Context, img *image, in storage.File
 	}
 	job.Ops = img.Ops // with the contents of files that other hosts lack
 	if img.Stack != nil {
-		job.Large, job.TableKey, job.TimesPlanes = s.Split, s.inputName(), s.ImagesLog != ""
+		job.TableKey, job.TimesPlanes = s.inputName(), s.ImagesLog != ""
 	}
 
 	if job.InputID, err = ranks.IdentifyInput(in); err != nil {

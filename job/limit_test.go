@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/rankstats"
 	"halorun/launcher/roster"
-	"halorun/ranks"
 )
 
 func TestVerdict(t *testing.T) {
@@ -55,7 +55,7 @@ func TestVerdict(t *testing.T) {
 		for i, h := range c.loads {
 			c.hosts = append(c.hosts, HostReport{Host: fmt.Sprint("h", i+1), Local: i == 0, ConnectSeconds: h.login, Load: Load{
 				Threads: 1, CPUSeconds: h.cpu, BusySeconds: h.busy, WaitSeconds: 10 - h.busy, DiskSeconds: h.disk, BytesSent: int64(h.mb * 1e6),
-				Share: h.share, steps: ranks.Seconds{Compute: h.compute, Write: h.write},
+				Share: h.share, steps: rankstats.Seconds{Compute: h.compute, Write: h.write},
 			}})
 		}
 		r := Report{Hosts: c.hosts, Verdict: c.verdict(), figures: c.figures}

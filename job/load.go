@@ -3,12 +3,11 @@ package job
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"slices"
 	"time"
 
+	"halorun/internal/rankstats"
 	"halorun/internal/sleep"
-	"halorun/launcher"
 	"halorun/launcher/roster"
 	"halorun/ranks"
 )
@@ -25,7 +24,7 @@ type Load struct {
 	BytesReceived int64   `json:"bytes_received"`
 	Share         float64 `json:"share"` // of all computed rows, or of the pixels of many images
 
-	steps ranks.Seconds // sums over threads
+	steps rankstats.Seconds // sums over threads
 }
 
 // process is a member of a job, with its last result.
@@ -33,8 +32,9 @@ type process struct {
 	ranks.Result
 	rank    int
 	host    string
-	threads int       // 0 for a head that is not a rank
-	ended   time.Time // when the launcher got the result; zero for a lost member
+	threads int          // 0 for a head that is not a rank
+	ended   time.Time    // when the launcher got the result; zero for a lost member
+	lost    *roster.Lost // nil for the last member of a rank
 }
 
 // busy returns for how many seconds the threads worked, as a sum. The times of the steps do not show
@@ -51,31 +51,22 @@ func (p *process) runnable() float64 {
 // when it waits for a GPU.
 func (r *Report) IdleCodeSeconds() float64 { return r.figures.idleCode }
 
-// processesOf returns all members that a job has had.
-func processesOf(l *launcher.Result) (all []process) {
-	lostOn := make(map[uint32]string)
-	for _, e := range l.Events {
-		if e.Kind == roster.RankReplaced {
-			lostOn[e.Member] = e.Host
+// processesOf returns the members that a rank has had. lostOn has the hosts of replaced members.
+func processesOf(rank *roster.RankResult, lostOn map[uint32]string) (all []process) {
+	add := func(host string, result []byte, ended time.Time, lost *roster.Lost) {
+		if len(result) > 0 { // a rank that failed early has none
+			all = append(all, process{*decodeResult(result), rank.Rank, host, rank.Threads, ended, lost})
 		}
 	}
-	for _, rank := range slices.Concat(l.Ranks, headOf(l)) {
-		add := func(host string, result []byte, ended time.Time) {
-			p := process{rank: rank.Rank, host: host, threads: rank.Threads, ended: ended}
-			if json.Unmarshal(result, &p.Result) == nil { // a rank that failed early has no result
-				all = append(all, p)
-			}
-		}
-		for _, lost := range rank.Lost {
-			add(cmp.Or(lostOn[lost.Member], rank.Host), lost.Result, time.Time{})
-		}
-		add(rank.Host, rank.Result, rank.Ended)
+	for _, lost := range rank.Lost {
+		add(cmp.Or(lostOn[lost.Member], rank.Host), lost.Result, time.Time{}, &lost)
 	}
+	add(rank.Host, rank.Result, rank.Ended, nil)
 	return all
 }
 
 // watchUsage samples the usage of this process until stop is called, which returns it.
-func watchUsage(ctx context.Context) (stop func() ranks.Usage) {
+func watchUsage(ctx context.Context) (stop func() rankstats.Usage) {
 	before := ranks.OwnUsage()
 	ctx, cancel := context.WithCancel(ctx)
 	go func() {
@@ -84,15 +75,15 @@ func watchUsage(ctx context.Context) (stop func() ranks.Usage) {
 			ranks.OwnUsage()
 		}
 	}()
-	return func() ranks.Usage {
+	return func() rankstats.Usage {
 		cancel()
-		return ranks.OwnUsage().Since(before)
+		return ranks.OwnUsage().Minus(before)
 	}
 }
 
 // addLoads sets the loads of the hosts. own is the usage of the launcher, whose children are ssh and the
 // ranks on the head.
-func (r *Report) addLoads(own ranks.Usage) {
+func (r *Report) addLoads(own rankstats.Usage) {
 	work := func(p *process) float64 {
 		if r.Images != nil {
 			return float64(p.DecodedPixels)
@@ -107,7 +98,7 @@ func (r *Report) addLoads(own ranks.Usage) {
 	longest = min(longest, own.AgeSeconds)
 	for i := range r.Hosts {
 		h := &r.Hosts[i]
-		var sum ranks.Report
+		var sum rankstats.Report
 		var busy, present, oldest float64
 		for _, p := range on[h.Host] {
 			if r.Epochs == 1 {

@@ -15,6 +15,7 @@ import (
 	"halorun/job"
 	"halorun/launcher"
 	"halorun/launcher/observe/messages"
+	"halorun/ranks"
 )
 
 // manyModel notes its calls in the file of args. Names and pages choose its result.
@@ -61,8 +62,8 @@ func (c manyCode) run(in, out, format string, size int, many *job.Many) (string,
 	var log bytes.Buffer
 	op := "python:file=@" + c.dir + "/model.py,function=f,block=64,halo=3,args=" + c.dir + "/calls"
 	_, err := job.Run(c.Context(), job.Request{
-		Input: filepath.Join(c.dir, in), Output: filepath.Join(c.dir, out), Recipe: recipe.Recipe{Ops: []string{op}, Format: format}, Many: many, Split: 9000,
-		Python: "/usr/bin/python3", Resources: machine.Resources{Threads: 2}, Launch: launcher.Config{Size: size}, Log: slog.New(messages.Text(&log, slog.LevelInfo)),
+		Input: filepath.Join(c.dir, in), Output: filepath.Join(c.dir, out), Recipe: recipe.Recipe{Ops: []string{op}, Format: format}, Many: many, Options: ranks.Options{Split: 9000},
+		Python: "/usr/bin/python3", Resources: machine.Resources{Threads: 2}, Launch: launcher.Setup{Size: size}, Log: slog.New(messages.Text(&log, slog.LevelInfo)),
 	})
 	return log.String(), err
 }

@@ -27,6 +27,8 @@ import (
 	"halorun/job/listing"
 	"halorun/job/member"
 	"halorun/launcher"
+	"halorun/launcher/roster"
+	"halorun/ranks"
 	"halorun/ranks/checkpoint"
 )
 
@@ -62,8 +64,8 @@ func (a *album) add(name string, side int) {
 
 func (a *album) run(in, out string, change func(*job.Request)) (*job.Report, error) {
 	o := job.Request{
-		Input: in, Output: out, Store: anywhere.Store{Remote: a.Launcher()}, Many: &job.Many{End: '\n', Dir: a.dir}, Split: 10_000,
-		Recipe: recipe.Recipe{Ops: []string{"invert"}}, Launch: launcher.Config{Size: 1},
+		Input: in, Output: out, Store: anywhere.Store{Remote: a.Launcher()}, Many: &job.Many{End: '\n', Dir: a.dir}, Options: ranks.Options{Split: 10_000},
+		Recipe: recipe.Recipe{Ops: []string{"invert"}}, Launch: launcher.Setup{Size: 1},
 		Checkpoint: job.Checkpoint{Mode: checkpoint.All, Root: filepath.Join(a.dir, "jobs")},
 	}
 	if change != nil {
@@ -101,7 +103,7 @@ func TestStoreIsFolder(t *testing.T) {
 			}
 			a.Set(out+"/failed.tsv", []byte("of an earlier job"))
 			_, err := a.run(a.Address("in"), out+"/", func(o *job.Request) {
-				o.Format, o.Launch = format, launcher.Config{Size: 2, MaxRestarts: 3}
+				o.Format, o.Launch = format, launcher.Setup{Size: 2, Policy: roster.Policy{MaxRestarts: 3}}
 				o.Inject = []member.Injection{{What: "kill", At: "write", Rank: 1, Epoch: 1, Stage: member.AnyStage}}
 			})
 			if got, want := a.files(out), a.files(local); err != nil || !maps.Equal(got, want) || a.Uploads() > 0 {

@@ -17,6 +17,7 @@ import (
 	"halorun/job"
 	"halorun/job/member"
 	"halorun/launcher"
+	"halorun/launcher/roster"
 )
 
 // speckle puts an image with many objects into an album.
@@ -94,7 +95,7 @@ func TestTableOfFolder(t *testing.T) {
 		t.Fatalf("%v: %.300s", err, local)
 	}
 	stored, _, err := a.count(a.Address("in"), a.Address("out"), a.Address("t.csv"), func(o *job.Request) {
-		o.Launch = launcher.Config{Size: 2, MaxRestarts: 3}
+		o.Launch = launcher.Setup{Size: 2, Policy: roster.Policy{MaxRestarts: 3}}
 		o.Inject = []member.Injection{{What: "kill", At: "write", Rank: 0, Epoch: 1, Stage: member.AnyStage}}
 	})
 	if err != nil || !bytes.Equal(stored, local) {

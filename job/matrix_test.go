@@ -90,7 +90,7 @@ func runRow(t *testing.T, dir string, fields []string) []string {
 
 // matrixJob returns the options of a job, as the command line would set them.
 func matrixJob(t *testing.T, dir string, fields []string) job.Request {
-	o := job.Request{Input: matrix + fields[0], Output: dir + "/" + fields[2], InProcess: true, Launch: launcher.Config{Placement: []int{0}, Size: 1}}
+	o := job.Request{Input: matrix + fields[0], Output: dir + "/" + fields[2], InProcess: true, Launch: launcher.Setup{Placement: []int{0}, Size: 1}}
 	o.Ops = strings.Fields(strings.TrimPrefix(fields[3], "-"))
 	if _, isTable := table.FormatOf(o.Output); isTable {
 		o.Format = raster.NoImage

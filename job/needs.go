@@ -120,13 +120,12 @@ func resolveEnv(ctx context.Context, o *Request) (env, own *sent.Set, err error)
 
 // askPlatforms returns the platforms of the other hosts with ranks. A host without Python fails later, when it unpacks.
 func askPlatforms(ctx context.Context, o *Request, python string) (hosts []pythonenv.Platform, headComputes bool, err error) {
-	c := o.Launch
+	c := launcher.Config{Setup: o.Launch}
 	if len(c.Placement) == 0 || o.AllLocal() {
 		return nil, true, nil
 	}
 	c.Placement = slices.Compact(slices.Sorted(slices.Values(c.Placement)))
-	c.Fleet, c.Spares, c.Env, c.Save = nil, nil, nil, nil
-	c.Started = nil
+	c.Fleet, c.Spares, c.Env = nil, nil, nil
 	if c.SkipUnreachable { // the packages should fit most hosts, also those that must first get the program
 		c.BeginAfter = 3 * launcher.QuickStart
 	}

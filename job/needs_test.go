@@ -87,7 +87,7 @@ func TestEnvironmentsOfHostsAndHead(t *testing.T) {
 	g.must(err)
 	bySSH := func(o *Request) {
 		const ssh = `for last; do :; done; SYSTEM=other exec sh -c "$last"`
-		o.Launch = launcher.Config{
+		o.Launch = launcher.Setup{
 			Hosts: []hostfiles.Host{{Name: "other", Port: 1, Slots: 1, Origin: "test"}}, Placement: []int{0},
 			SSH: []string{"sh", "-c", ssh, "ssh"}, RemotePath: self,
 		}

@@ -13,28 +13,9 @@ import (
 	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
-	"halorun/kernels"
-	"halorun/launcher"
 	"halorun/launcher/observe/messages"
 	"halorun/ranks/folder"
 )
-
-// findingsIn returns the findings of all processes that have computed an image.
-func findingsIn(l *launcher.Result) (all kernels.Findings) {
-	for _, p := range processesOf(l) {
-		all = all.With(p.Findings)
-	}
-	return all
-}
-
-// seamsIn returns the counts of all processes that have joined the labels of an image.
-func seamsIn(l *launcher.Result) *kernels.SeamCounts {
-	var all kernels.Seams
-	for _, p := range processesOf(l) {
-		all = all.With(p.Seams)
-	}
-	return all.Total()
-}
 
 // noticeLog shows notices to the user, and keeps them for the report.
 type noticeLog struct {

@@ -13,6 +13,7 @@ import (
 	"halorun/job"
 	"halorun/job/member"
 	"halorun/launcher"
+	"halorun/launcher/roster"
 )
 
 // A table is the same with and without an image beside it, and nothing else is left.
@@ -25,7 +26,7 @@ func TestOnlyTable(t *testing.T) {
 	a.put("in/z.zarr/.zarray", fmt.Appendf(nil, `{"zarr_format":2,"shape":[3,%d,%[1]d],"chunks":[3,%[1]d,%[1]d],"dtype":"|u1","order":"C","compressor":null,"fill_value":0}`, stackSide))
 	inProcess := func(o *job.Request) { o.Many, o.InProcess = nil, true }
 	losing := func(o *job.Request) {
-		o.Many, o.Launch = nil, launcher.Config{Size: 2, MaxRestarts: 1}
+		o.Many, o.Launch = nil, launcher.Setup{Size: 2, Policy: roster.Policy{MaxRestarts: 1}}
 		o.Inject = []member.Injection{{What: "kill", At: "table", Epoch: 1, Stage: member.AnyStage}}
 	}
 	update := func(o *job.Request) { o.Many.Update = true }

@@ -138,7 +138,7 @@ func (a *shelf) step() {
 }
 
 func (a *shelf) convert(from, to string) {
-	o := job.Request{Input: from, Output: to, InProcess: true, Launch: launcher.Config{Size: 1}}
+	o := job.Request{Input: from, Output: to, InProcess: true, Launch: launcher.Setup{Size: 1}}
 	o.Ops, o.Results = []string{"invert"}, originals.History{Folder: a.history}
 	pairs := map[string]string{to: from}
 	if filepath.Ext(to) == "" {

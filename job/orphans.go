@@ -55,7 +55,7 @@ func (rec *jobRecord) signedDraft(ctx context.Context, draft string) string {
 }
 
 func (rec *jobRecord) warnOrphans() {
-	if rec.found || rec.Checkpoint.Head.HasSeized() { // then a head was lost before it had saved anything
+	if rec.found || rec.owner.head.HasSeized() { // then a head was lost before it had saved anything
 		return
 	}
 	rec.warnedOrphans.Do(func() {

@@ -59,7 +59,7 @@ func (j *imageJob) openOutput(ctx context.Context) (*output, error) {
 
 	// A draft may ask the store only at the end. By then, the former head of a successor has given up.
 	isUpload := o.Folder == nil && j.Store.IsRemote(j.Output)
-	if o.Private || (isUpload && j.Checkpoint.Head.Succeeds()) {
+	if o.Private || (isUpload && j.owner.head.Succeeds()) {
 		if err := j.Store.CheckWrite(ctx, j.Output, nil); err != nil {
 			return nil, cmp.Or(context.Cause(ctx), outputError(j.Output, err))
 		}

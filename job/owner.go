@@ -82,7 +82,8 @@ type ownership struct {
 	store      anywhere.Store
 	stop       context.CancelCauseFunc // ends the job
 	request    *Request
-	head       *jobs.Head
+	head       *jobs.Head         // nil if no other machine can take over
+	lead       func() *jobs.Head  // as in Role
 	output     *jobs.Head         // the lease of leaseOutput, or nil
 	leases     []*lease.Lease     // all are taken before ranks start
 	endWaiting context.CancelFunc // nil before awaitStores
@@ -158,7 +159,7 @@ func (o *ownership) isReplaced() bool {
 
 // answer answers a rank's question about a store.
 func (o *ownership) answer(ctx context.Context, question []byte) []byte {
-	if o.owns(ctx) != nil {
+	if err := o.owns(ctx); err != nil {
 		return nil // the job is ending
 	}
 	return o.store.Remote.Answer(ctx, question)
@@ -174,23 +175,30 @@ func (o *ownership) confirm(ctx context.Context) error {
 	if err := o.head.AwaitStore(ctx); err != nil {
 		return err
 	}
-	if o.hasSuccessor() {
+	return o.confirmOnDisks()
+}
+
+// confirmAbort is confirm, but does not wait for a store that fails.
+func (o *ownership) confirmAbort() error {
+	for _, held := range o.leases {
+		if err := held.Confirm(); err != nil {
+			return err
+		}
+	}
+	return o.confirmOnDisks()
+}
+
+// confirmOnDisks asks the leases on disks. A job can end without its checkpoints, but waits for the disk of its OUTPUT.
+func (o *ownership) confirmOnDisks() error {
+	if o.head.IsReplaced() {
 		return lease.ErrLost
 	}
-	return nil
+	return o.output.Insist()
 }
-
-// mayAbort is confirm, but does not wait for a store that fails.
-func (o *ownership) mayAbort() bool {
-	return !slices.ContainsFunc(o.leases, func(l *lease.Lease) bool { return l.Confirm() != nil }) && !o.hasSuccessor()
-}
-
-// hasSuccessor asks the leases on disks. A job can end without its checkpoints, but waits for the disk of its OUTPUT.
-func (o *ownership) hasSuccessor() bool { return o.head.IsReplaced() || !o.output.Insist() }
 
 // hasLostFolder reports whether another process has taken over a job whose record is on a disk.
 func (rec *jobRecord) hasLostFolder() bool {
-	return !rec.Store.IsRemote(rec.Checkpoint.Root) && rec.Checkpoint.Head.IsReplaced()
+	return !rec.Store.IsRemote(rec.Checkpoint.Root) && rec.owner.head.IsReplaced()
 }
 
 // lockRecord prevents other processes from running the job.
@@ -204,7 +212,7 @@ func (o *ownership) lockRecord(ctx context.Context, rec *jobRecord) error {
 	switch {
 	case o.store.IsRemote(rec.Checkpoint.Root):
 		return o.leaseRecord(ctx, rec, succeeds)
-	case succeeds && (rec.Checkpoint.Head.HasSeized() || o.store.IsLocked(ctx, rec.localFolder())):
+	case succeeds && (rec.owner.head.HasSeized() || o.store.IsLocked(ctx, rec.localFolder())):
 		return rec.seizeFolder(ctx)
 	case rec.Many == nil && !rec.found && rec.Checkpoint.Mode == checkpoint.Auto:
 		return nil // the job may end too soon to need a record, so its first save takes the lock
@@ -249,7 +257,7 @@ func (o *ownership) leaseRecord(ctx context.Context, rec *jobRecord, atOnce bool
 	rec.holder, rec.free, rec.recorded = heldLease{rec, held}, func() {}, rec.job.Remove
 	rec.phase.Store(upToDate)
 	rec.disk.save = saveIn(held)
-	if held.Contested || rec.found && rec.Checkpoint.Head.HasSeized() {
+	if held.Contested || rec.found && rec.owner.head.HasSeized() {
 		rec.isolateDrafts()
 		rec.awaitFormerRanks(ctx)
 	}
@@ -362,7 +370,7 @@ func (rec heldLease) finish(failure error, failedSaved bool) bool {
 	id, drafts, recorded := rec.job.ID, rec.drafts, rec.recorded
 	rec.mu.Unlock()
 	var err error
-	isDeposed := failure != nil && rec.Checkpoint.Head.IsReplaced()
+	isDeposed := failure != nil && rec.owner.head.IsReplaced()
 	switch {
 	case isDeposed: // the successor is about to take the record
 		err, resumable = rec.lease.Release(), false

@@ -21,6 +21,7 @@ import (
 	"halorun/launcher"
 	"halorun/launcher/control"
 	"halorun/launcher/jobs"
+	"halorun/launcher/roster"
 	"halorun/ranks/checkpoint"
 )
 
@@ -85,7 +86,7 @@ func TestCutOffHead(t *testing.T) {
 	})
 	o := Request{
 		Input: in, Output: filepath.Join(filepath.Dir(in), "out.pgm"), Store: anywhere.Store{Remote: jobs.Launcher()},
-		Recipe: recipe.Recipe{Ops: []string{"invert"}}, Launch: launcher.Config{Size: 1},
+		Recipe: recipe.Recipe{Ops: []string{"invert"}}, Launch: launcher.Setup{Size: 1},
 		Checkpoint: Checkpoint{Mode: checkpoint.All, Root: jobs.Address("jobs")},
 	}
 	report, err := Run(context.Background(), o)
@@ -111,8 +112,8 @@ func TestSuccessorLetsTheFormerRanksEnd(t *testing.T) {
 		"a later resume": {op: "exec:command=cat", least: control.FenceTimeout(time.Minute) - lease.Silence(), most: time.Minute},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			o := Request{Checkpoint: Checkpoint{Standby: c.standby}, Launch: launcher.Config{Heartbeat: time.Minute}}
-			rec, began := o.withDefaults().newRecord(), time.Now()
+			o := Request{Checkpoint: Checkpoint{Standby: c.standby}, Launch: launcher.Setup{Policy: roster.Policy{Heartbeat: time.Minute}}}
+			rec, began := newRun(o.withDefaults(), nil).owner.newRecord(), time.Now()
 			rec.job = &jobs.Job{Ops: []string{c.op}}
 			rec.awaitFormerRanks(t.Context())
 			if waited := time.Since(began); waited < c.least || waited > c.most {

@@ -19,6 +19,7 @@ import (
 	"halorun/job"
 	"halorun/job/member"
 	"halorun/launcher"
+	"halorun/launcher/roster"
 )
 
 // addGrey adds a PGM of a size, whose samples depend on the seed, to the folder and to the store. It returns them.
@@ -96,7 +97,7 @@ func TestPartnersAnywhere(t *testing.T) {
 		{"-", a.Address("p.pgm"), a.path("q.vrt")},
 	} {
 		got, _, err := a.one(names[0], names[1], names[2], func(o *job.Request) {
-			o.Stdin, o.Launch = stdin, launcher.Config{Size: 2, MaxRestarts: 1}
+			o.Stdin, o.Launch = stdin, launcher.Setup{Size: 2, Policy: roster.Policy{MaxRestarts: 1}}
 			o.Inject = []member.Injection{{What: "kill", At: "compute", Rank: 1, Epoch: 1, Stage: member.AnyStage}}
 		})
 		if err != nil || !bytes.Equal(got, want) {

@@ -97,7 +97,7 @@ func (a *album) checksum(p pinned, folder string, asStream bool, size int) (stri
 		out = "-"
 	}
 	_, err := a.run(in, out, func(o *job.Request) {
-		o.Many, o.Stdout, o.Format, o.Launch = nil, stdout, p.format, launcher.Config{Size: size}
+		o.Many, o.Stdout, o.Format, o.Launch = nil, stdout, p.format, launcher.Setup{Size: size}
 		o.Checkpoint.Mode, o.TileRows = checkpoint.Off, 16
 		if p.stack {
 			o.Read.Planes = raster.AllPlanes

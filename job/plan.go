@@ -57,12 +57,13 @@ type PlannedImage struct {
 
 // MakePlan returns what Run would do, without doing it.
 func MakePlan(ctx context.Context, request Request) (*Plan, error) {
-	r := newRun(request.withDefaults(), nil)
-	defer func() { r.releaseEnv() }()
-	compares := r.Checkpoint.Resume || (r.Many != nil && r.Many.Update)
-	if pythonenv.NamesNeeds(r.PythonEnv) && !compares && !headNeedsPython(r.Request) {
-		r.PythonEnv = "" // the plan does not depend on the packages
+	o := request.withDefaults()
+	compares := o.Checkpoint.Resume || (o.Many != nil && o.Many.Update)
+	if pythonenv.NamesNeeds(o.PythonEnv) && !compares && !headNeedsPython(o) {
+		o.PythonEnv = "" // the plan does not depend on the packages
 	}
+	r := newRun(o, nil)
+	defer func() { r.releaseEnv() }()
 	job, err := r.inspect(ctx)
 	if err != nil {
 		return nil, err

@@ -21,8 +21,8 @@ type lineSink struct {
 }
 
 // openLines creates a file for each rank in OutputDir, if that is set.
-func (o *Request) openLines() (*lineSink, error) {
-	s, dir, size := &lineSink{Request: o}, o.OutputDir, len(o.Launch.Placement)
+func (o *Request) openLines(size int) (*lineSink, error) {
+	s, dir := &lineSink{Request: o}, o.OutputDir
 	if dir == "" {
 		return s, nil
 	}

@@ -16,7 +16,7 @@ func TestLinesOfRanks(t *testing.T) {
 		shown = append(shown, tagged)
 		return nil
 	}
-	lines, err := s.withDefaults().openLines()
+	lines, err := s.withDefaults().openLines(1)
 	s.must(err)
 
 	for _, rank := range []int{0, roster.HeadRank, 1} {
@@ -35,7 +35,7 @@ func TestLinesOfRanks(t *testing.T) {
 
 	s.write("other/rank-0.log/file", "")
 	for _, s.OutputDir = range []string{s.Input, s.path("other")} {
-		if _, err := s.withDefaults().openLines(); !isA[*sink.Error](err) {
+		if _, err := s.withDefaults().openLines(1); !isA[*sink.Error](err) {
 			t.Errorf("%s: %v", s.OutputDir, err)
 		}
 	}
@@ -50,10 +50,10 @@ func TestRepeatedLinesOfRanks(t *testing.T) {
 		lines  int
 	}{{"stderr", false, 1}, {"stderr", true, 2}, {"stdout", false, 2}} {
 		var shown []string
-		lines := &lineSink{Request: &Request{TagOutput: c.tagged, Lines: func(_ int, _, _, _, tagged string) error {
+		lines := &lineSink{Request: &Request{TagOutput: c.tagged, Hooks: Hooks{Lines: func(_ int, _, _, _, tagged string) error {
 			shown = append(shown, tagged)
 			return nil
-		}}}
+		}}}}
 		lines.line(0, "h1", c.stream, warning)
 		lines.line(1, "h1", c.stream, warning)
 		if len(shown) != c.lines || strings.Contains(shown[0], "h1") != c.tagged {

@@ -39,7 +39,7 @@ func TestFilesBehindAReader(t *testing.T) {
 	write(source, "abc")
 	reader := &worker.Reader{Name: "@/pointing.py", Source: []byte(pointingReader), Python: "/usr/bin/python3"}
 	run := func(input, output string, change func(*job.Request)) error {
-		o := job.Request{Input: input, Output: output, Launch: launcher.Config{Size: 1}, InProcess: true}
+		o := job.Request{Input: input, Output: output, Launch: launcher.Setup{Size: 1}, InProcess: true}
 		o.Read.Reader = reader
 		change(&o)
 		_, err := job.Run(t.Context(), o)

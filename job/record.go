@@ -3,7 +3,6 @@ package job
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -15,13 +14,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"halorun/internal/rankstats"
 	"halorun/internal/raster"
 	"halorun/internal/raster/links"
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/local"
 	"halorun/launcher/jobs"
-	"halorun/launcher/observe"
 	"halorun/launcher/observe/messages"
 	"halorun/launcher/roster"
 	"halorun/ranks"
@@ -47,10 +46,11 @@ type jobRecord struct {
 	change      func(old *jobs.Job) error // says how the files of INPUT differ, if they do; nil unless it is one image of many files
 	inputTag    string                    // the version of INPUT or of its root file, if its store has versions
 	partners    links.Partners            // of a job on one image
-	holder      holder                    // keeps other processes out
-	left        bool                      // after end: the drafts must stay, resumable or not
-	pages       string                    // the work folder of a stack that version 1327e39 began, or ""
-	aborted     bool                      // end has aborted the uploads
+	owner       *ownership
+	holder      holder // keeps other processes out
+	left        bool   // after end: the drafts must stay, resumable or not
+	pages       string // the work folder of a stack that version 1327e39 began, or ""
+	aborted     bool   // end has aborted the uploads
 
 	mark          jobs.Mark
 	orphans       jobs.Orphans // go when the job has succeeded
@@ -68,15 +68,15 @@ type jobRecord struct {
 
 	warned       sync.Once
 	mu           sync.Mutex
-	rows         map[uint32]int64        // rows or images done, by member
-	parts        map[uint32]observe.Part // by member, for a single image
-	unkept       map[uint32]int64        // rows of parts that have no checkpoint
-	unsaved      int64                   // rows of parts since the last save
-	all          int64                   // number of images, if there are many
-	rowsOfOutput int64                   // after a trial call, or 0
-	hasResults   bool                    // the ledger contains finished work
-	drafts       []string                // of this attempt
-	recorded     []string                // drafts that the saved description has, or has had
+	rows         map[uint32]int64          // rows or images done, by member
+	parts        map[uint32]rankstats.Part // by member, for a single image
+	unkept       map[uint32]int64          // rows of parts that have no checkpoint
+	unsaved      int64                     // rows of parts since the last save
+	all          int64                     // number of images, if there are many
+	rowsOfOutput int64                     // after a trial call, or 0
+	hasResults   bool                      // the ledger contains finished work
+	drafts       []string                  // of this attempt
+	recorded     []string                  // drafts that the saved description has, or has had
 }
 
 // holder has the record of a job for one process at a time: a lockedFolder, or a heldLease in a store.
@@ -127,10 +127,11 @@ const (
 	maxSteps = 16
 )
 
-func (o *Request) newRecord() *jobRecord {
+func (o *ownership) newRecord() *jobRecord {
 	rec := &jobRecord{
-		Request: o, disk: realDisk, stepTimeout: stepTimeout, steps: make(chan func() bool, maxSteps), advanced: make(chan struct{}, 1),
-		rows: make(map[uint32]int64), parts: make(map[uint32]observe.Part), unkept: make(map[uint32]int64),
+		Request: o.request, owner: o, disk: realDisk, stepTimeout: stepTimeout,
+		steps: make(chan func() bool, maxSteps), advanced: make(chan struct{}, 1),
+		rows: make(map[uint32]int64), parts: make(map[uint32]rankstats.Part), unkept: make(map[uint32]int64),
 	}
 	rec.holder = lockedFolder{rec}
 	return rec
@@ -244,7 +245,7 @@ func (rec *jobRecord) save() {
 		done += rows
 	}
 	rec.job.Rows = cmp.Or(rec.all, rec.rowsOfOutput, rec.job.Rows)
-	if all, computed, _, ok := observe.RowsOf(slices.Collect(maps.Values(rec.parts))); ok {
+	if all, computed, _, ok := rankstats.RowsOf(slices.Collect(maps.Values(rec.parts))); ok {
 		for _, rows := range rec.unkept {
 			computed -= float64(rows)
 		}
@@ -352,22 +353,20 @@ func (rec *jobRecord) begin(remove []string) {
 }
 
 // progress evaluates a rank's latest result.
-func (rec *jobRecord) progress(member uint32, host string, result []byte) {
-	var r ranks.Result
-	if rec == nil || json.Unmarshal(result, &r) != nil {
+func (rec *jobRecord) progress(member uint32, host string, r *ranks.Result) {
+	if rec == nil {
 		return
 	}
 	if rec.Many == nil {
 		rec.mu.Lock()
-		part := observe.Part{All: r.All, Epoch: r.Epoch, Left: r.Left, Since: r.Since}
-		rec.unsaved += max(0, part.Since-rec.parts[member].Since)
+		rec.unsaved += max(0, r.Since-rec.parts[member].Since)
 		if rec.unsaved > r.All/saveSteps {
 			select {
 			case rec.advanced <- struct{}{}:
 			default: // a save is pending
 			}
 		}
-		rec.parts[member] = part
+		rec.parts[member] = r.Part
 		if !rec.eager { // a stack needs no tiles of the planes that it has finished
 			rec.unkept[member] = r.Unkept
 		}

@@ -15,7 +15,7 @@ import (
 // for a value from hangs.
 func newTestRecord(t *testing.T, hangs <-chan struct{}) *jobRecord {
 	o := &Request{Checkpoint: Checkpoint{Mode: checkpoint.All, Root: t.TempDir()}}
-	k := o.withDefaults().newRecord()
+	k := newRun(o.withDefaults(), nil).owner.newRecord()
 	k.stepTimeout, k.job = time.Hour, &jobs.Job{ID: "01234567", Rows: 100}
 	k.disk.save = func(j *jobs.Job, root string) error {
 		<-hangs

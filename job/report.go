@@ -10,6 +10,7 @@ import (
 	"halorun/internal/files"
 	"halorun/internal/notice"
 	"halorun/internal/platform"
+	"halorun/internal/rankstats"
 	"halorun/internal/raster"
 	"halorun/internal/raster/formats"
 	"halorun/internal/recipe"
@@ -22,8 +23,6 @@ import (
 	"halorun/launcher/observe"
 	"halorun/launcher/observe/messages"
 	"halorun/launcher/roster"
-	"halorun/ranks"
-	"halorun/ranks/folder"
 	"halorun/ranks/meter"
 )
 
@@ -123,17 +122,17 @@ type MaskReport struct {
 }
 
 type RankReport struct {
-	Rank         int     `json:"rank"`
-	Host         string  `json:"host"`
-	PID          int     `json:"pid"`
-	Threads      int     `json:"threads"`
-	CPUs         []int   `json:"cpus"` // that it was bound to; null if it was not
-	ranks.Report         // sums over all members that were this rank
-	CPUSeconds   float64 `json:"cpu_seconds"`
-	Images       int64   `json:"pictures,omitempty"` // done by this rank, if there are many
-	Restarts     int     `json:"restarts"`
-	LostSeconds  float64 `json:"lost_seconds"` // from each loss until all ranks reconnected
-	MaxRSSBytes  int64   `json:"max_rss_bytes"`
+	Rank             int     `json:"rank"`
+	Host             string  `json:"host"`
+	PID              int     `json:"pid"`
+	Threads          int     `json:"threads"`
+	CPUs             []int   `json:"cpus"` // that it was bound to; null if it was not
+	rankstats.Report         // sums over all members that were this rank
+	CPUSeconds       float64 `json:"cpu_seconds"`
+	Images           int64   `json:"pictures,omitempty"` // done by this rank, if there are many
+	Restarts         int     `json:"restarts"`
+	LostSeconds      float64 `json:"lost_seconds"` // from each loss until all ranks reconnected
+	MaxRSSBytes      int64   `json:"max_rss_bytes"`
 	// CodeMaxRSSBytes is the peak resident memory of the rank's processes for python and exec.
 	CodeMaxRSSBytes int64 `json:"code_max_rss_bytes,omitempty"`
 }
@@ -199,15 +198,28 @@ func (r *Report) launched(l *launcher.Result) {
 	r.Epochs, r.Restarts = l.Epochs, l.Restarts
 	r.Events = append(r.Events, l.Events...)
 	r.Environments = r.environments.report()
-	r.processes = append(r.processes, processesOf(l)...)
-	known := saved(l)
-	for _, rank := range l.Ranks {
-		r.Ranks = append(r.Ranks, newRankReport(&rank, known))
+	lostOn := make(map[uint32]string)
+	for _, e := range l.Events {
+		if e.Kind == roster.RankReplaced {
+			lostOn[e.Member] = e.Host
+		}
 	}
-	r.Size = len(r.Ranks)
+	all := slices.Clip(l.Ranks)
 	if l.Head != nil {
-		head := newRankReport(l.Head, known)
-		r.Head = &head
+		all = append(all, *l.Head)
+	}
+	members := make([][]process, len(all))
+	for i := range all {
+		members[i] = processesOf(&all[i], lostOn)
+	}
+	r.processes, r.Size = slices.Concat(members...), len(l.Ranks)
+
+	known := saved(r.processes)
+	for i := range l.Ranks {
+		r.Ranks = append(r.Ranks, newRankReport(&all[i], members[i], known))
+	}
+	if l.Head != nil {
+		r.Head = new(newRankReport(l.Head, members[r.Size], known))
 	}
 	for _, h := range l.Hosts {
 		one := HostReport{Host: h.Host.Name, Local: h.Local, ConnectSeconds: h.Connected.Seconds(), SentBytes: h.Sent, Fetched: h.Fetched}
@@ -219,39 +231,26 @@ func (r *Report) launched(l *launcher.Result) {
 	}
 }
 
-// damageIn returns the worst damage of INPUT that any rank has found.
-func damageIn(l *launcher.Result) (worst raster.Damage) {
-	for _, p := range processesOf(l) {
-		worst = max(worst, p.Damage)
-	}
-	return worst
-}
-
-func newRankReport(rank *roster.RankResult, known *savedTiles) RankReport {
+func newRankReport(rank *roster.RankResult, members []process, known *savedTiles) RankReport {
 	one := RankReport{
 		Rank: rank.Rank, Host: rank.Host, PID: rank.PID, Threads: rank.Threads, CPUs: rank.CPUs, MaxRSSBytes: rank.MaxRSSBytes,
 		Restarts: rank.Restarts, LostSeconds: rank.LostSeconds,
 	}
-	// A rank that failed early has no result; all its values stay 0.
-	_ = json.Unmarshal(rank.Result, &one.Report)
-	var many folder.Result
-	_ = json.Unmarshal(rank.Result, &many)
-	one.Images, one.CPUSeconds, one.CodeMaxRSSBytes = many.Images, many.CPUSeconds, many.CodeMaxRSSBytes
-	for _, lost := range rank.Lost {
-		var before ranks.Report
-		_ = json.Unmarshal(lost.Result, &before)
-		one.Report.Add(&before)
-		var many folder.Result
-		_ = json.Unmarshal(lost.Result, &many)
-		one.Images += many.Images
-		one.CPUSeconds += many.CPUSeconds
+	for _, p := range members {
+		one.Add(&p.Report)
+		one.Images += p.Images
+		one.CPUSeconds += p.CPUSeconds
+		if p.lost == nil {
+			one.KernelPath, one.Transport, one.CodeMaxRSSBytes = p.KernelPath, p.Transport, p.CodeMaxRSSBytes
+			continue
+		}
 		// The tiles of a lost member are computed again, except those that the sink had received or
 		// that other members found in the ledger.
-		saved := known.restored[int(lost.Member)]
-		for i, number := range lost.Numbers {
-			saved += known.taken[meter.TakenKey(lost.First+uint32(i), number)]
+		saved := known.restored[int(p.lost.Member)]
+		for i, number := range p.lost.Numbers {
+			saved += known.taken[meter.TakenKey(p.lost.First+uint32(i), number)]
 		}
-		again := min(max(0, before.Tiles-saved), known.again)
+		again := min(max(0, p.Tiles-saved), known.again)
 		known.again -= again
 		one.TilesRedone += again
 	}
@@ -268,40 +267,28 @@ type savedTiles struct {
 }
 
 // saved adds up the savedTiles from the results of all members.
-func saved(l *launcher.Result) *savedTiles {
+func saved(all []process) *savedTiles {
 	s := &savedTiles{restored: make(map[int]int64), taken: make(map[string]int64)}
 	var planned, computed, redone int64
-	tileRows := 1
-	count := func(b []byte) (r ranks.Result) {
-		_ = json.Unmarshal(b, &r)
-		if r.Planned > planned { // planned for the first epoch
-			planned, tileRows = r.Planned, max(1, r.TileRows)
+	tileRows := int64(1)
+	for _, p := range all {
+		if p.Planned > planned { // planned for the first epoch
+			planned, tileRows = p.Planned, max(1, p.TileRows)
 		}
-		computed += r.Computed
-		redone += r.TilesRedone
-		return r
-	}
-	for _, rank := range append(slices.Clone(l.Ranks), headOf(l)...) {
-		for _, lost := range rank.Lost {
-			count(lost.Result)
+		computed += p.Computed
+		redone += p.TilesRedone
+		if p.lost != nil {
+			continue
 		}
-		r := count(rank.Result)
-		for member, n := range r.RestoredOf {
+		for member, n := range p.RestoredOf {
 			s.restored[member] += n
 		}
-		for key, n := range r.Taken {
+		for key, n := range p.Taken {
 			s.taken[key] += n
 		}
 	}
-	s.again = max(0, (computed-planned+int64(tileRows)-1)/int64(tileRows)-redone)
+	s.again = max(0, (computed-planned+tileRows-1)/tileRows-redone)
 	return s
-}
-
-func headOf(l *launcher.Result) []roster.RankResult {
-	if l.Head == nil {
-		return nil
-	}
-	return []roster.RankResult{*l.Head}
 }
 
 // End sets how the job ended. An error with a method State() string has its own state; see

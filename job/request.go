@@ -25,9 +25,9 @@ import (
 	"halorun/kernels"
 	"halorun/launcher"
 	"halorun/launcher/client"
-	"halorun/launcher/jobs"
 	"halorun/launcher/observe"
 	"halorun/launcher/roster"
+	"halorun/ranks"
 )
 
 // Request describes a job, and who gets its output and messages. Nothing changes it once the job runs: what
@@ -56,10 +56,8 @@ type Request struct {
 	// FollowLinks makes the search of INPUT enter symbolic links to folders.
 	FollowLinks bool
 	Exclude     listing.Exclusions
-	// ImagesLog is a file that gets a line of JSON for each of many images, or for each plane of a stack. All ranks
-	// may share one of them that has more pixels than Split.
+	// ImagesLog is a file that gets a line of JSON for each of many images, or for each plane of a stack.
 	ImagesLog string
-	Split     int64
 	// NeedsPlanes, if set, is the error of a job with one image that is not a stack.
 	NeedsPlanes error
 	// InputQuery says that Input or a partner was a URL with more than its public part.
@@ -74,18 +72,15 @@ type Request struct {
 	// Each File of Read.With is a pattern, which the name of each image fills in.
 	recipe.Recipe
 	Parent    *metadata.Parent // the result of FindParent
-	Fsync     bool             // wait until OUTPUT is on the disk
 	KeepTimes bool             // outputs, which must be on a disk, get the modification times of their inputs
 	Overwrite bool             // replace outputs that are folders, and make no backups
 	Results   originals.History
 	// Existing, if set, is the error of a job with Checkpoint.Resume whose OUTPUT is not its own earlier result.
 	Existing error
 
-	// Launch says where ranks run, how hosts are reached, and what happens if one is lost. This
-	// package sets the other fields.
-	Launch   launcher.Config
-	Network  client.Network
-	TileRows int // 0 means a height that suits the image
+	Launch  launcher.Setup
+	Network client.Network
+	ranks.Options
 	machine.Resources
 	Python string // the interpreter of the operation python on each host; "" is python3
 	// PythonEnv is an archive of conda-pack or venv-pack, in which code and readers run on all
@@ -110,13 +105,9 @@ type Request struct {
 
 	Board     *observe.Board // receives the state of the job; may be nil
 	Log       *slog.Logger   // messages for users; may be nil
-	Events    func(roster.Event)
-	OutputDir string // gets one file for each rank, with the lines that it prints
-	TagOutput bool   // put the rank and the host before each line
-	// Lines gets the lines that ranks print if OutputDir is "". tagged is the line with its tag.
-	Lines func(rank int, host, stream, line, tagged string) error
-	// Suspend gets a function to pause the job. The job continues when the function returns.
-	Suspend <-chan func()
+	OutputDir string         // gets one file for each rank, with the lines that it prints
+	TagOutput bool           // put the rank and the host before each line
+	Hooks
 	// Wording spells options for the user. nil is notice.Neutral.
 	Wording notice.Wording
 	// AlsoKeeps ends the notices that advise option keep-all.
@@ -127,6 +118,17 @@ type Request struct {
 	diverted string // OUTPUT before Divert, whose images are not inputs
 }
 
+// Hooks connect a job with the command that runs it. Each may be nil.
+type Hooks struct {
+	Events  func(roster.Event)
+	Started func([]launcher.HostResult) // gets the hosts when none is late any more
+	// Lines gets the lines that ranks print if OutputDir is "". tagged is the line with its tag.
+	Lines func(rank int, host, stream, line, tagged string) error
+	// Suspend gets a function to pause the job. The job continues when the function returns.
+	Suspend <-chan func()
+	Save    <-chan os.Signal // makes all ranks write their checkpoints to the disk
+}
+
 // Checkpoint says what a job stores for a later attempt, and whether it continues an earlier job.
 type Checkpoint struct {
 	Mode    string        // one of the modes of package checkpoint; "" means off
@@ -134,13 +136,9 @@ type Checkpoint struct {
 	Root    string        // folder of all jobs, which may be an address; see jobs.Root
 	Shared  bool          // Root is the same folder on all hosts
 	Resume  bool
-	Standby bool       // Resume, but after waiting for another head
-	ID      string     // of the earlier job; "" finds it by INPUT, OUTPUT and operations
-	Full    bool       // compare all of INPUT, not only parts
-	Head    *jobs.Head // nil if no other machine can take over
-	// Lead, unless nil, returns the Head for a job that turns out to need a record. Other machines may
-	// find that in a shared home folder.
-	Lead func() *jobs.Head
+	Standby bool   // Resume, but after waiting for another head
+	ID      string // of the earlier job; "" finds it by INPUT, OUTPUT and operations
+	Full    bool   // compare all of INPUT, not only parts
 
 	Flags map[string][]string // stored with the job for 'halorun resume'
 	Hosts []string            // the lines of the hostfile, in case it cannot be read again

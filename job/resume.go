@@ -43,7 +43,7 @@ func (r *run) openRecord(ctx context.Context, img *image) (*jobRecord, error) {
 	}
 
 	// Describe the job as if it were new.
-	rec := r.newRecord()
+	rec := r.owner.newRecord()
 	rec.runsCode, rec.eager = r.code != nil, img.Stack != nil
 	var err error
 	if rec.job, err = r.describe(ctx, img); err != nil {
@@ -90,9 +90,8 @@ func (r *run) openRecord(ctx context.Context, img *image) (*jobRecord, error) {
 // initRecord completes the record of a new job, or replaces it by that of the earlier job that this
 // one resumes. It also starts to remove old jobs.
 func (r *run) initRecord(ctx context.Context, rec *jobRecord) error {
-	if r.Checkpoint.Lead != nil {
-		r.Checkpoint.Head = r.Checkpoint.Lead()
-		r.owner.head = r.Checkpoint.Head
+	if r.owner.lead != nil {
+		r.owner.head = r.owner.lead()
 	}
 	if r.Checkpoint.Resume {
 		if err := rec.resumeEarlier(ctx); err != nil {
@@ -102,10 +101,8 @@ func (r *run) initRecord(ctx context.Context, rec *jobRecord) error {
 	}
 	rec.job.Flags, rec.job.Hosts, rec.job.Settings = r.Checkpoint.Flags, r.Checkpoint.Hosts, r.Settings()
 	rec.job.Query, rec.mark = r.InputQuery, rec.job.Mark()
-	r.Checkpoint.Head.SetJob(rec.job.ID)
-	if r.Checkpoint.Standby && rec.found {
-		r.Launch.SkipUnreachable = true // the former head may be among the hosts
-	}
+	r.owner.head.SetJob(rec.job.ID)
+	r.takesOver = r.Checkpoint.Standby && rec.found
 	if kernels.RunsCode(rec.job.Ops) || r.Read.Reader != nil {
 		rec.job.Dir, _ = platform.Abs(".") // without one, the job resumes in any directory
 		rec.environments = r.report.environments
@@ -339,7 +336,7 @@ func normalised(ops []string) []string {
 
 // restart removes a job's stored results, so that it starts from the beginning.
 func (rec *jobRecord) restart(ctx context.Context, old *jobs.Job) error {
-	if rec.Checkpoint.Head.HasSeized() && old.Head == rec.Checkpoint.Head.Key {
+	if rec.owner.head.HasSeized() && old.Head == rec.owner.head.Key {
 		jobs.BreakLock(rec.place().Folder(old.ID))
 	}
 	id, err := rec.place().Restart(ctx, old.ID, rec.job.ID)

@@ -10,6 +10,7 @@ import (
 	"halorun/job"
 	"halorun/job/member"
 	"halorun/launcher"
+	"halorun/ranks"
 	"halorun/ranks/checkpoint"
 	"halorun/ranks/sink"
 )
@@ -22,7 +23,7 @@ func TestFailedResumeKeepsJob(t *testing.T) {
 		t.Fatal(err)
 	}
 	o := job.Request{
-		Input: image(t, 300, 500), Output: filepath.Join(folder, "out.ppm"), Recipe: recipe.Recipe{Ops: []string{"blur"}}, Launch: launcher.Config{Size: 1}, TileRows: 16,
+		Input: image(t, 300, 500), Output: filepath.Join(folder, "out.ppm"), Recipe: recipe.Recipe{Ops: []string{"blur"}}, Launch: launcher.Setup{Size: 1}, Options: ranks.Options{TileRows: 16},
 		Checkpoint: job.Checkpoint{Mode: checkpoint.All, Root: filepath.Join(t.TempDir(), "jobs")},
 		Inject:     []member.Injection{{What: "kill", Rank: member.AnyRank, At: "gather", Stage: member.AnyStage, Tile: 20}},
 	}

@@ -12,6 +12,8 @@ import (
 	"halorun/job"
 	"halorun/job/member"
 	"halorun/launcher"
+	"halorun/launcher/roster"
+	"halorun/ranks"
 )
 
 // rowsModel returns the same columns in different orders and types. With args, it returns other columns for the lower
@@ -29,7 +31,7 @@ def f(block, info):
 // rows runs rowsModel, and returns its table.
 func (c manyCode) rows(in, args string, change func(*job.Request)) (string, error) {
 	o := job.Request{
-		Input: filepath.Join(c.dir, in), Output: filepath.Join(c.dir, "t.csv"), Split: 5000, Python: "/usr/bin/python3", Launch: launcher.Config{Size: 2, MaxRestarts: 1},
+		Input: filepath.Join(c.dir, in), Output: filepath.Join(c.dir, "t.csv"), Options: ranks.Options{Split: 5000}, Python: "/usr/bin/python3", Launch: launcher.Setup{Size: 2, Policy: roster.Policy{MaxRestarts: 1}},
 		Recipe: recipe.Recipe{Ops: []string{"python:file=@" + c.dir + "/model.py,block=32,returns=rows,args=" + args}, Format: raster.NoImage},
 	}
 	change(&o)

@@ -8,21 +8,25 @@ import (
 	"log/slog"
 
 	"halorun/internal/files"
+	"halorun/internal/rankstats"
 	"halorun/internal/table"
 	"halorun/job/member"
 	"halorun/job/originals"
 	"halorun/launcher/sent"
-	"halorun/ranks"
 )
 
 // Run does a job and returns its report, however the job ends. Status returns the exit status for
 // the error. If ctx ends the job, the error is the context's cause.
-func Run(ctx context.Context, request Request) (*Report, error) {
+func Run(ctx context.Context, request Request) (*Report, error) { return Role{}.Run(ctx, request) }
+
+// Run is the function Run for an attempt that has this role.
+func (role Role) Run(ctx context.Context, request Request) (*Report, error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	o := request.withDefaults()
 	o.Log = slog.New(ownerLogHandler{o.Log.Handler(), ctx})
 	r := newRun(o, stop)
+	r.owner.head, r.owner.lead = role.Head, role.lead
 	defer func() { r.releaseEnv() }()
 
 	usage := r.watch(ctx)
@@ -102,6 +106,9 @@ type run struct {
 	report  *Report
 	notices noticeLog
 
+	placement []int // that of Launch, or its beginning if the work needs fewer ranks
+	takesOver bool  // a standby continues the job, whose former head may be among the hosts
+
 	code       *member.Code // nil without python and exec
 	codeWatch  *codeWatch
 	sent       *sent.Set // the files that all hosts get; may be nil
@@ -122,17 +129,17 @@ type run struct {
 
 // newRun returns the run for a Request that has its defaults. stop ends the job; it is nil for a plan.
 func newRun(o *Request, stop context.CancelCauseFunc) *run {
-	owner, report := &ownership{store: o.Store, stop: stop, request: o, head: o.Checkpoint.Head}, o.NewReport()
+	owner, report := &ownership{store: o.Store, stop: stop, request: o}, o.NewReport()
 	keeper := &originals.Keeper{Overwrite: o.Overwrite, History: o.Results}
 	return &run{
-		releaseEnv: func() {},
-		Request:    o, report: report, notices: noticeLog{o, report}, owner: owner, codeWatch: newCodeWatch(o, report.environments),
+		releaseEnv: func() {}, placement: o.Launch.Placement,
+		Request: o, report: report, notices: noticeLog{o, report}, owner: owner, codeWatch: newCodeWatch(o, report.environments),
 		committer: &committer{store: o.Store, owner: owner, input: o.Input, output: o.Output, keeper: keeper, board: o.Board, log: o.Log, inject: o.Inject},
 	}
 }
 
 // watch starts what accompanies all steps, until conclude.
-func (r *run) watch(ctx context.Context) (usage func() ranks.Usage) {
+func (r *run) watch(ctx context.Context) (usage func() rankstats.Usage) {
 	if notice := table.NameNotice(r.Table); notice != "" {
 		r.Log.Warn(notice)
 	}
@@ -142,7 +149,7 @@ func (r *run) watch(ctx context.Context) (usage func() ranks.Usage) {
 }
 
 // conclude completes the report of a job that has ended with err, and returns the job's error.
-func (r *run) conclude(ctx context.Context, usage func() ranks.Usage, err error) error {
+func (r *run) conclude(ctx context.Context, usage func() rankstats.Usage, err error) error {
 	r.codeWatch.stopOpening()
 	if err == errFinished { // the earlier job may have been killed after its commit
 		err = r.listLabels(ctx)

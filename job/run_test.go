@@ -17,6 +17,7 @@ import (
 	"halorun/job"
 	"halorun/launcher"
 	"halorun/launcher/observe"
+	"halorun/ranks"
 	"halorun/ranks/checkpoint"
 	"halorun/ranks/sink"
 )
@@ -45,7 +46,7 @@ func Example() {
 	if err := os.WriteFile(in, []byte("P5 2 2 255\n\x00\x01\x02\x03"), 0o666); err != nil {
 		panic(err)
 	}
-	report, err := job.Run(context.Background(), job.Request{Input: in, Output: out, Recipe: recipe.Recipe{Ops: []string{"invert"}}, Launch: launcher.Config{Size: 2}})
+	report, err := job.Run(context.Background(), job.Request{Input: in, Output: out, Recipe: recipe.Recipe{Ops: []string{"invert"}}, Launch: launcher.Setup{Size: 2}})
 	fmt.Println(report.State, report.Output.Width, "×", report.Output.Height, err)
 	b, err := os.ReadFile(out)
 	fmt.Printf("%q %v\n", b, err)
@@ -62,7 +63,7 @@ func TestTwoJobsAtOnce(t *testing.T) {
 	run := func(name string, ops []string, size int) []byte {
 		out := filepath.Join(t.TempDir(), name)
 		o := job.Request{
-			Input: in, Output: out, Recipe: recipe.Recipe{Ops: ops}, Launch: launcher.Config{Size: size}, TileRows: 16, InProcess: size == 1,
+			Input: in, Output: out, Recipe: recipe.Recipe{Ops: ops}, Launch: launcher.Setup{Size: size}, Options: ranks.Options{TileRows: 16}, InProcess: size == 1,
 			Checkpoint: job.Checkpoint{Mode: checkpoint.All, Root: filepath.Join(filepath.Dir(out), "jobs")},
 		}
 		if report, err := job.Run(t.Context(), o); err != nil || len(report.Ranks) != size || report.ExitStatus != job.StatusDone {
@@ -113,7 +114,7 @@ func TestErrors(t *testing.T) {
 		"no folder":    {t.Context(), func(o *job.Request) { o.Output = "/none/out.png" }, func(err error) bool { return errors.As(err, new(*sink.Error)) }, job.StatusFailed},
 		"ended":        {ended, func(*job.Request) {}, func(err error) bool { return err == why }, job.StatusFailed},
 	} {
-		o := job.Request{Input: in, Output: filepath.Join(t.TempDir(), "out.png"), Recipe: recipe.Recipe{Ops: []string{"invert"}}, Launch: launcher.Config{Size: 1}}
+		o := job.Request{Input: in, Output: filepath.Join(t.TempDir(), "out.png"), Recipe: recipe.Recipe{Ops: []string{"invert"}}, Launch: launcher.Setup{Size: 1}}
 		c.change(&o)
 		report, err := job.Run(c.ctx, o)
 		if !c.is(err) || report.ExitStatus != c.status || job.Status(err) != c.status || report.State != observe.Failed || report.Error != job.Message(err).String() {
@@ -133,7 +134,7 @@ func TestCancelInProcess(t *testing.T) {
 	time.AfterFunc(20*time.Millisecond, func() { cancel(why) })
 	out := filepath.Join(t.TempDir(), "out.png")
 	report, err := job.Run(ctx, job.Request{
-		Input: image(t, 500, 400), Output: out, Recipe: recipe.Recipe{Ops: []string{"bilateral:d=61"}}, Launch: launcher.Config{Size: 1}, InProcess: true,
+		Input: image(t, 500, 400), Output: out, Recipe: recipe.Recipe{Ops: []string{"bilateral:d=61"}}, Launch: launcher.Setup{Size: 1}, InProcess: true,
 	})
 	if err != why || report.State != observe.Failed {
 		t.Errorf("%v, report %+v", err, report)

@@ -11,12 +11,12 @@ import (
 // may take any time, so it gets all. usable gets the present number.
 func (r *run) shrink(usable func(ranks int) int) {
 	const cheapRanks = 4 // these start so quickly that no estimate is worth its risk
-	size := len(r.Launch.Placement)
+	size := len(r.placement)
 	if !r.InProcess || r.code != nil || size <= cheapRanks {
 		return
 	}
 	size = min(max(cheapRanks, usable(size)), size)
-	r.Launch.Placement, r.report.Size = r.Launch.Placement[:size], size
+	r.placement, r.report.Size = r.placement[:size], size
 	r.Board.Resize(size)
 }
 

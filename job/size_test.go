@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"halorun/job"
+	"halorun/ranks"
 )
 
 func TestJobStartsOnlyRanksThatItCanUse(t *testing.T) {
@@ -20,9 +21,9 @@ func TestJobStartsOnlyRanksThatItCanUse(t *testing.T) {
 		job.Request
 		ranks int
 	}{
-		"small images": {job.Request{InProcess: true, Many: new(job.Many), Split: 4}, 5},
-		"large images": {job.Request{InProcess: true, Many: new(job.Many), Split: 3}, 7},
-		"chosen ranks": {job.Request{Many: new(job.Many), Split: 4}, 7},
+		"small images": {job.Request{InProcess: true, Many: new(job.Many), Options: ranks.Options{Split: 4}}, 5},
+		"large images": {job.Request{InProcess: true, Many: new(job.Many), Options: ranks.Options{Split: 3}}, 7},
+		"chosen ranks": {job.Request{Many: new(job.Many), Options: ranks.Options{Split: 4}}, 7},
 		"one image":    {job.Request{InProcess: true, Input: "0.pgm", Output: "a.zarr"}, 4},
 	} {
 		c.Input, c.Output = filepath.Join(in, c.Input), filepath.Join(t.TempDir(), c.Output)

@@ -2,7 +2,6 @@ package job
 
 import (
 	"context"
-	"encoding/json"
 	"maps"
 	"os"
 	"slices"
@@ -11,8 +10,6 @@ import (
 
 	"halorun/internal/notice"
 	"halorun/internal/worker"
-	"halorun/job/member"
-	"halorun/launcher"
 	"halorun/launcher/roster"
 )
 
@@ -30,49 +27,45 @@ const (
 
 // stuckWatch finds stuck calls in the results of ranks.
 type stuckWatch struct {
+	job  context.Context
+	warn func(lines ...notice.Text)
+
 	mu    sync.Mutex
 	ranks map[int]*rankPace
 }
 
 // rankPace is the latest news of a rank.
 type rankPace struct {
-	member.Pacing
+	paces []worker.Pace
 	host  string
 	named []string // the running calls already warned about, as Pace.Code plus Where
 }
 
-// watchStuck makes the launcher warn about stuck calls. Call end after the ranks have ended.
-func (cw *codeWatch) watchStuck(ctx context.Context, c *launcher.Config) (end func()) {
-	cw.stopOpening()
-	w, others := &stuckWatch{ranks: make(map[int]*rankPace)}, c.Progress
-	c.Progress = func(rank int, id uint32, host string, result []byte) {
-		others(rank, id, host, result)
-		var news member.Pacing
-		if ctx.Err() == nil && json.Unmarshal(result, &news) == nil { // stopping the job ends the calls
-			cw.warn(w.add(rank, host, news)...)
-		}
+func newStuckWatch(job context.Context, warn func(...notice.Text)) *stuckWatch {
+	return &stuckWatch{job: job, warn: warn, ranks: make(map[int]*rankPace)}
+}
+
+// follow warns about the calls of a rank that are newly stuck.
+func (w *stuckWatch) follow(rank int, host string, paces []worker.Pace) {
+	if w.job.Err() == nil { // stopping the job ends the calls
+		w.warn(w.add(rank, host, paces)...)
 	}
-	events := c.Events
-	c.Events = func(e roster.Event) {
-		if e.Kind == roster.RankDropped {
-			w.add(e.Rank, e.Host, member.Pacing{})
-		}
-		events(e)
-	}
-	return func() {
-		if ctx.Err() != nil {
-			cw.warn(w.last()...)
-		}
+}
+
+// end warns about the calls that were stuck if the job was stopped.
+func (w *stuckWatch) end() {
+	if w.job.Err() != nil {
+		w.warn(w.last()...)
 	}
 }
 
 // watchOpening warns about stuck calls of the reader in this process, which opens the inputs before
 // ranks start.
 func (cw *codeWatch) watchOpening(ctx context.Context) {
-	if cw.stopOpening = func() {}; !cw.hasReader {
+	if !cw.hasReader {
 		return
 	}
-	w, ended := &stuckWatch{ranks: make(map[int]*rankPace)}, make(chan struct{})
+	w, ended := newStuckWatch(ctx, cw.warn), make(chan struct{})
 	host, _ := os.Hostname()
 	var watching sync.WaitGroup
 	watching.Go(func() {
@@ -82,25 +75,21 @@ func (cw *codeWatch) watchOpening(ctx context.Context) {
 			case <-ended:
 				return
 			}
-			if news := (member.Pacing{Paces: worker.Paces()}); ctx.Err() == nil {
-				cw.warn(w.add(roster.HeadRank, host, news)...)
-			}
+			w.follow(roster.HeadRank, host, worker.Paces())
 		}
 	})
 	cw.stopOpening = sync.OnceFunc(func() {
 		close(ended)
 		watching.Wait()
-		if ctx.Err() != nil {
-			cw.warn(w.last()...)
-		}
+		w.end()
 	})
 }
 
 // add takes the news of a rank, and returns a line for each of its calls that is newly stuck.
-func (w *stuckWatch) add(rank int, host string, news member.Pacing) (lines []notice.Text) {
+func (w *stuckWatch) add(rank int, host string, paces []worker.Pace) (lines []notice.Text) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	before, now := w.ranks[rank], &rankPace{Pacing: news, host: host}
+	before, now := w.ranks[rank], &rankPace{paces: paces, host: host}
 	w.ranks[rank] = now
 	for place, line := range w.stuck(rank, stuckTime) {
 		if before != nil && slices.Contains(before.named, place) {
@@ -132,7 +121,7 @@ func (w *stuckWatch) last() (lines []notice.Text) {
 // stuck returns a line for each stuck call of a rank that has taken at least some time, by its place.
 func (w *stuckWatch) stuck(rank int, least time.Duration) map[string]notice.Text {
 	lines, of := make(map[string]notice.Text), w.ranks[rank]
-	for _, p := range of.Paces {
+	for _, p := range of.paces {
 		for _, call := range p.Running {
 			if call.Took < least {
 				continue
@@ -159,7 +148,7 @@ func (w *stuckWatch) stuck(rank int, least time.Duration) map[string]notice.Text
 func (w *stuckWatch) baseline(kind worker.Kind) worker.Pace {
 	sums := make(map[worker.Kind]worker.Pace)
 	for _, rank := range w.ranks {
-		for _, p := range rank.Paces {
+		for _, p := range rank.paces {
 			sum := sums[p.Kind]
 			sums[p.Kind] = worker.Pace{Done: sum.Done + p.Done, Sum: sum.Sum + p.Sum, Longest: max(sum.Longest, p.Longest)}
 		}

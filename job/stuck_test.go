@@ -2,15 +2,11 @@ package job
 
 import (
 	"context"
-	"encoding/json"
 	"testing"
 	"time"
 
 	"halorun/internal/testutil/testfacts"
 	"halorun/internal/worker"
-	"halorun/job/member"
-	"halorun/launcher"
-	"halorun/launcher/roster"
 )
 
 func TestStuckCalls(t *testing.T) {
@@ -35,8 +31,8 @@ func TestStuckCalls(t *testing.T) {
 		"another function":      {[]worker.Pace{done(worker.Kind{Code: "g"}, 0)}, later, 30 * s, false, false},
 	} {
 		w := &stuckWatch{ranks: make(map[int]*rankPace)}
-		w.add(0, "a", member.Pacing{Paces: c.others})
-		news := member.Pacing{Paces: []worker.Pace{{Kind: c.kind, Running: []worker.Call{{Where: ", y=640", Took: c.took}}}}}
+		w.add(0, "a", c.others)
+		news := []worker.Pace{{Kind: c.kind, Running: []worker.Call{{Where: ", y=640", Took: c.took}}}}
 		lines := append(w.add(7, "vm3", news), w.add(7, "vm3", news)...)
 		if len(lines) > 1 || (len(lines) == 1) != c.named || (len(w.last()) == 1) != c.atEnd {
 			t.Errorf("%s: %q, and at the end %q", name, lines, w.last())
@@ -50,18 +46,15 @@ func TestStuckCalls(t *testing.T) {
 func TestStuckReaders(t *testing.T) {
 	told := new(toldLines)
 	watch := newCodeWatch(&Request{Log: told.logger()}, newEnvironments())
-	watch.watchOpening(t.Context())
 	ctx, stop := context.WithCancel(t.Context())
-	c := launcher.Config{Progress: func(int, uint32, string, []byte) {}, Events: func(roster.Event) {}}
-	end := watch.watchStuck(ctx, &c)
+	w := newStuckWatch(ctx, watch.warn)
 
 	pace := worker.Pace{Kind: worker.Kind{Code: "gdal", Reader: true}, Done: 10, Running: []worker.Call{{Took: 2 * lastStuckTime}}}
-	news, _ := json.Marshal(member.Pacing{Paces: []worker.Pace{pace}})
-	c.Progress(0, 0, "stays", news)
-	c.Progress(1, 1, "leaves", news)
-	c.Events(roster.Event{Kind: roster.RankDropped, Rank: 1})
+	w.follow(0, "stays", []worker.Pace{pace})
+	w.follow(1, "leaves", []worker.Pace{pace})
+	w.follow(1, "leaves", nil)
 	stop()
-	end()
+	w.end()
 	if told.count() != 1 || told.count("stays", ":timeout=") != 1 {
 		t.Errorf("the warnings are %q", &told.text)
 	}

@@ -10,6 +10,7 @@ import (
 	"halorun/job"
 	"halorun/job/member"
 	"halorun/launcher"
+	"halorun/launcher/roster"
 )
 
 // A table in a store has the bytes of a local one, also if the head is lost. A failure leaves no upload.
@@ -20,7 +21,7 @@ func TestTableInStore(t *testing.T) {
 		_, err := a.run(filepath.Join(a.dir, "in", "a.pgm"), filepath.Join(a.dir, "a.npy"), func(o *job.Request) {
 			o.Many, o.Table, o.Ops, o.InProcess = nil, table, []string{"threshold", "components"}, inject == ""
 			if inject != "" {
-				o.Launch = launcher.Config{Size: 2, MaxRestarts: 1}
+				o.Launch = launcher.Setup{Size: 2, Policy: roster.Policy{MaxRestarts: 1}}
 				o.Inject = []member.Injection{{What: inject, At: "table", Epoch: 1, Stage: member.AnyStage}}
 			}
 		})

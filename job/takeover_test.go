@@ -38,7 +38,7 @@ func (s *imageSite) takeHead(take func(jobs.Candidate, context.Context) (*jobs.H
 func TestEachLostLeaseEndsOwnership(t *testing.T) {
 	s, ctx := newImageSite(t), t.Context()
 	former := s.takeHead(jobs.Candidate.Lead)
-	if o := (&ownership{head: former, output: former}); o.confirm(ctx) != nil || !o.mayAbort() || o.isReplaced() {
+	if o := (&ownership{head: former, output: former}); o.confirm(ctx) != nil || o.confirmAbort() != nil || o.isReplaced() {
 		t.Error("the holder of the leases is not the owner")
 	}
 	former.End(jobs.Ending{})
@@ -73,8 +73,8 @@ func TestEachLostLeaseEndsOwnership(t *testing.T) {
 		if err := o.confirm(ctx); !errors.Is(err, lease.ErrLost) {
 			t.Errorf("%s: %v", name, err)
 		}
-		if o.mayAbort() || !o.isReplaced() {
-			t.Errorf("%s: may abort: %t, is replaced: %t", name, o.mayAbort(), o.isReplaced())
+		if o.confirmAbort() == nil || !o.isReplaced() {
+			t.Errorf("%s: aborting: %v, is replaced: %t", name, o.confirmAbort(), o.isReplaced())
 		}
 		r := newRun(s.withDefaults(), nil)
 		r.owner, r.Events = o, func(roster.Event) { t.Errorf("%s: the loss of ranks is reported", name) }
@@ -89,10 +89,10 @@ func TestReplacedHeadLeavesItsFiles(t *testing.T) {
 		if inStore {
 			s.Checkpoint.Root = s.address("jobs")
 		}
-		s.Checkpoint.Head = s.takeHead(jobs.Candidate.Lead)
+		s.role.Head = s.takeHead(jobs.Candidate.Lead)
 		report, err := s.attempt(func(ctx context.Context, j *imageJob) error {
 			s.must(computeHere(ctx, j))
-			s.Checkpoint.Head.End(jobs.Ending{})
+			s.role.Head.End(jobs.Ending{})
 			return nil
 		})
 		if !errors.Is(err, lease.ErrLost) || report.Resumable || s.read("out.pgm") != "" {
@@ -137,9 +137,9 @@ func TestSuccessorHasItsOwnDraft(t *testing.T) {
 			if c.inStore {
 				s.Checkpoint.Root = s.address("jobs")
 			}
-			s.Checkpoint.Head = s.takeHead(jobs.Candidate.Lead)
+			s.role.Head = s.takeHead(jobs.Candidate.Lead)
 			id := s.leaveHalfDone()
-			s.Checkpoint.Head.End(jobs.Ending{Replaced: true}) // the lease stays
+			s.role.Head.End(jobs.Ending{Replaced: true}) // the lease stays
 			former, err := os.OpenFile(s.jobs()[0].Remove[0], os.O_WRONLY, 0)
 			s.must(err)
 			defer former.Close()
@@ -154,7 +154,7 @@ func TestSuccessorHasItsOwnDraft(t *testing.T) {
 				defer unlock()
 			}
 
-			s.Checkpoint.Head, s.Checkpoint.Resume = s.takeHead(c.take), true
+			s.role.Head, s.Checkpoint.Resume = s.takeHead(c.take), true
 			if _, err := s.attempt(failHalfDone); !errors.Is(err, c.want) {
 				t.Fatalf("%v; want %v", err, c.want)
 			}
@@ -174,7 +174,7 @@ func TestSuccessorHasItsOwnDraft(t *testing.T) {
 func TestSuccessorCopiesAllDrafts(t *testing.T) {
 	s := newImageSite(t)
 	s.Many = new(Many)
-	rec := s.withDefaults().newRecord()
+	rec := newRun(s.withDefaults(), nil).owner.newRecord()
 	rec.job = new(jobs.Job)
 	for _, name := range []string{"a.tif", "b.tif"} {
 		draft, err := s.Store.DraftName(s.path(name), [4]byte{1})
@@ -197,7 +197,7 @@ func TestSuccessorLearnsOfTheLatestDrafts(t *testing.T) {
 	want := s.jobs()[0].Remove
 
 	r := newRun(s.withDefaults(), func(error) {})
-	rec := r.newRecord()
+	rec := r.owner.newRecord()
 	rec.job, rec.found = &jobs.Job{ID: id}, true
 	s.must(r.owner.lockRecord(t.Context(), rec))
 	defer rec.end(nil)
@@ -217,7 +217,7 @@ func TestLeaseOfARemovedJob(t *testing.T) {
 
 	for _, id := range []string{id, "00000000"} {
 		r := newRun(s.withDefaults(), func(error) {})
-		rec := r.newRecord()
+		rec := r.owner.newRecord()
 		rec.job, rec.found = &jobs.Job{ID: id}, true
 		if err := r.owner.lockRecord(t.Context(), rec); !errors.Is(err, lease.ErrOver) || Status(err) != StatusOptions {
 			t.Errorf("job %s: %v", id, err)
@@ -240,7 +240,10 @@ func TestRunAloneLeadsASharedJob(t *testing.T) {
 	for _, shared := range []bool{false, true} {
 		s := newImageSite(t)
 		s.Request = *s.withDefaults()
-		e := Election{Request: &s.Request, Attempt: func(context.Context) (*Report, error) { return s.attempt(failHalfDone) }}
+		e := Election{Request: &s.Request, Attempt: func(_ context.Context, role Role) (*Report, error) {
+			s.role = role
+			return s.attempt(failHalfDone)
+		}}
 		if err := e.RunAlone(t.Context(), func() bool { return shared }); err != errHalfDone {
 			t.Fatal(err)
 		}
@@ -257,7 +260,7 @@ func TestElectionBesideARunningHead(t *testing.T) {
 	s.takeHead(jobs.Candidate.Lead)
 	for resume, want := range map[bool]error{false: errHalfDone, true: jobs.ErrRuns} {
 		s.Checkpoint.Resume = resume
-		e := Election{Request: s.withDefaults(), Attempt: func(context.Context) (*Report, error) { return nil, errHalfDone }}
+		e := Election{Request: s.withDefaults(), Attempt: func(context.Context, Role) (*Report, error) { return nil, errHalfDone }}
 		if _, err := e.Run(t.Context()); !errors.Is(err, want) {
 			t.Errorf("resume: %t; %v", resume, err)
 		}

@@ -53,7 +53,7 @@ func (s remoteOutput) fetchUpdateJournal(ctx context.Context, name string) (*os.
 }
 
 func (remoteOutput) openUpdateJournal(ctx context.Context, b *batch) error {
-	how := storage.LockOptions{Initial: []byte("{}"), AtOnce: b.Checkpoint.Head.HasSeized()}
+	how := storage.LockOptions{Initial: []byte("{}"), AtOnce: b.owner.head.HasSeized()}
 	lease, err := b.owner.takeLease(ctx, b.updateJournalPath(), "the update of "+b.Output, how)
 	if errors.Is(err, jobs.ErrRuns) {
 		return b.errUpdateRunning()

@@ -220,7 +220,7 @@ func TestPagesOfTheOldVersion(t *testing.T) {
 	})
 
 	g.Many = nil
-	rec := g.withDefaults().newRecord()
+	rec := newRun(g.withDefaults(), nil).owner.newRecord()
 	rec.job, rec.pages = &jobs.Job{ID: "0badc0de", Input: g.path("in/a.tif")}, g.path("out")
 	draft, err := g.Store.DraftName(g.path("stack.npy"), [4]byte{1})
 	g.must(err)
@@ -265,7 +265,7 @@ func TestOnlyOldStacksMigrate(t *testing.T) {
 	} {
 		old, o := &jobs.Job{Settings: map[string]string{"page": "all"}, Remove: []string{work}, Rows: 4, Done: 1}, new(Request)
 		c.change(old, o)
-		rec := o.withDefaults().newRecord()
+		rec := newRun(o.withDefaults(), nil).owner.newRecord()
 		rec.job = &jobs.Job{Size: 7, Sample: []byte{2}, Rows: 40, Full: "new"}
 		rec.migrate(old)
 		if migrated := old.Size == 7; migrated != c.migrates {
@@ -277,7 +277,7 @@ func TestOnlyOldStacksMigrate(t *testing.T) {
 
 	old := &jobs.Job{Settings: map[string]string{"page": "all"}, Remove: []string{work}}
 	old.Links.Sum = "old"
-	rec := Request{}.withDefaults().newRecord()
+	rec := newRun(Request{}.withDefaults(), nil).owner.newRecord()
 	rec.job = new(jobs.Job)
 	rec.migrate(old)
 	if old.Links.Sum != "old" {
@@ -325,7 +325,7 @@ func TestSuccessorSeizesTheLocksOfUpdates(t *testing.T) {
 	g.Many.Update, g.Checkpoint.Mode = true, checkpoint.Off
 	old := g.updateJournal().file
 	g.must(platform.Lock(old))
-	_, g.Checkpoint.Head = g.heads()
+	_, g.head = g.heads()
 	g.expect(ImagesReport{Failed: 1})
 	if st, err := old.Stat(); err != nil || st.Size() > 0 {
 		t.Errorf("the job shares its journal with the former head: %v", err)

@@ -2,16 +2,15 @@ package job
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 
 	"halorun/internal/notice"
 	"halorun/internal/platform"
+	"halorun/internal/recipe"
 	"halorun/internal/worker"
 	"halorun/job/member"
 	"halorun/kernels"
-	"halorun/ranks"
 	"halorun/ranks/sink"
 )
 
@@ -54,15 +53,14 @@ func (img *image) draftSize() (size, most int64) {
 	return size, img.Output.Most()
 }
 
-// followTrial gets the results of ranks. It describes the image again when a rank has reported the trial calls.
-func (j *imageJob) followTrial(result []byte) {
-	var rank ranks.Result
-	if !j.awaitsTrial || json.Unmarshal(result, &rank) != nil || rank.Tried == nil {
+// followTrial describes the image again when a rank has reported the results of the trial calls.
+func (j *imageJob) followTrial(results []recipe.Kind) {
+	if !j.awaitsTrial || results == nil {
 		return
 	}
 	j.awaitsTrial = false
 	img := j.img
-	tried, err := img.job.DescribeAgain(img.Image, rank.Tried)
+	tried, err := img.job.DescribeAgain(img.Image, results)
 	if err != nil {
 		return // the ranks report it
 	}

@@ -28,7 +28,7 @@ type Canvas struct {
 	Names        []string // of the bands, for calc; may be nil
 	KeepsAll     bool     // any NaN that calc makes is missing, and labels keep their type in medians and morphology
 	NoMissing    bool     // a NaN that calc makes is missing only if its formula names missing samples
-	Mask         MaskFacts
+	Mask         maskFacts
 	Holes        Holes    // for python and exec
 	With         Partners // in the rows of the image
 	World        World    // for crop:bbox, resize:pixel and terrain

@@ -155,7 +155,7 @@ type value struct {
 	pixel    Pixel        // see pixelKey
 	holes    Holes        // see holesKey
 	partners Partners     // see partnersKey
-	mask     MaskFacts    // see maskKey
+	mask     maskFacts    // see maskKey
 	wrap     *wrap        // see wrapKey
 }
 

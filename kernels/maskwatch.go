@@ -9,14 +9,14 @@ import (
 // distance and components take a stored 0 for the background, and leave missing samples out. This file judges whether a
 // nodata value or an offset has spoiled their mask, from the samples that they get.
 
-// MaskFacts says what may spoil INPUT as a mask.
-type MaskFacts struct {
+// maskFacts says what may spoil INPUT as a mask.
+type maskFacts struct {
 	HasNodata bool
 	// Samples within Step of Zero stand for a real 0. Step is 0 if only 0 does.
 	Zero, Step float64
 }
 
-// maskKey is the key of Args for MaskFacts.
+// maskKey is the key of Args for maskFacts.
 const maskKey = " mask"
 
 // maskWatch returns the watches for the input of a call that takes a mask, followed by next.

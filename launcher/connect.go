@@ -48,8 +48,8 @@ func newLaunch(ctx context.Context, c *Config) *launch {
 }
 
 func (l *launch) transportTo(h hostfiles.Host) transport.Transport {
-	if l.config.Via != nil {
-		if t := l.config.Via(h); t != nil {
+	if l.config.Engine != nil {
+		if t := l.config.Engine.Via(h); t != nil {
 			return t
 		}
 	}

@@ -407,9 +407,9 @@ func launch() error {
 		return err
 	}
 	_, err := launcher.Run(context.Background(), launcher.Config{
-		AgentArgs: l.AgentArgs, RankArgs: l.RankArgs, Size: l.Size, Spec: l.Spec, Remove: l.Remove,
-		Hosts: l.Hosts, Placement: l.Placement, SSH: l.SSH, RemotePath: l.RemotePath, Version: l.Version,
-		Lines: func(_ int, _, _, line string) { fmt.Println(line) },
+		AgentArgs: l.AgentArgs, RankArgs: l.RankArgs, Setup: launcher.Setup{Size: l.Size, Remove: l.Remove, Hosts: l.Hosts, Placement: l.Placement, SSH: l.SSH, RemotePath: l.RemotePath}, Spec: l.Spec,
+		Version:  l.Version,
+		Watchers: launcher.Watchers{Lines: func(_ int, _, _, line string) { fmt.Println(line) }},
 	})
 	return err
 }

@@ -17,7 +17,7 @@ import (
 const LeastHeartbeat = 300 * time.Millisecond
 
 // UseNetwork lets agents listen where ranks do, and checks the user's options for connections.
-func (c *Config) UseNetwork(n client.Network) error {
+func (c *Setup) UseNetwork(n client.Network) error {
 	c.Interface, c.Ports = n.Interface, n.Ports
 	if len(c.SSH) == 0 {
 		return option.Errorf("ssh", ": name a program")

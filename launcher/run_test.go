@@ -36,7 +36,7 @@ func config(t testing.TB, size int, s spec) launcher.Config {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return launcher.Config{AgentArgs: []string{"agent"}, RankArgs: []string{"rank"}, Size: size, Threads: 2, Job: "test", Spec: b, Version: "test"}
+	return launcher.Config{AgentArgs: []string{"agent"}, RankArgs: []string{"rank"}, Setup: launcher.Setup{Size: size}, Threads: 2, Job: "test", Spec: b, Version: "test"}
 }
 
 // elsewhere moves all ranks except the first to an agent of another host. In place of ssh, a shell
@@ -232,7 +232,7 @@ func TestLinks(t *testing.T) {
 func TestNoRanks(t *testing.T) {
 	for _, n := range []int{0, -1} {
 		var start *roster.StartError
-		if _, err := launcher.Run(t.Context(), launcher.Config{Size: n}); !errors.As(err, &start) {
+		if _, err := launcher.Run(t.Context(), launcher.Config{Setup: launcher.Setup{Size: n}}); !errors.As(err, &start) {
 			t.Errorf("%d ranks: %v; want a StartError", n, err)
 		}
 	}

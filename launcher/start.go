@@ -211,10 +211,7 @@ func (l *launch) plan(ctx context.Context, name string) roster.Config {
 	_ = g.Wait() // the functions return no error
 
 	plan := roster.Config{
-		Head: slices.Index(here, true), Threads: c.Threads, MaxRestarts: c.MaxRestarts, RestartWindow: c.RestartWindow,
-		Shrink: c.Shrink, KeepSlots: c.KeepSlots, FixedSize: c.FixedSize, StartTimeout: c.StartTimeout, Excused: c.Excused,
-		RestartsInRow: c.RestartsInRow, Measure: c.Measure, OutageWait: c.OutageWait, Heartbeat: c.Heartbeat,
-		SkipUnreachable: c.SkipUnreachable, Traffic: c.Traffic,
+		Head: slices.Index(here, true), Threads: c.Threads, Policy: c.Policy, Judges: c.Judges,
 		Recalls: func(h hostfiles.Host) bool { return l.transportTo(h) == l.ssh }, // an engine decides about its own hosts
 	}
 	ids := make([]int, len(c.Hosts))

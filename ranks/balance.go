@@ -283,7 +283,7 @@ func (r *Rank) judge(ctx context.Context, heard <-chan rankPace, began time.Time
 	for {
 		select {
 		case pace := <-heard:
-			if onlyByEstimate && pace.rank == r.job.Head && r.isUnderestimated(OwnUsage().Since(before), plan.Done(pace.threads)/height) {
+			if onlyByEstimate && pace.rank == r.job.Head && r.isUnderestimated(OwnUsage().Minus(before), plan.Done(pace.threads)/height) {
 				return true
 			}
 			if stage == 0 && !p.Direct {

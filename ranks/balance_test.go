@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"halorun/internal/rankstats"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/testutil/teststack"
@@ -36,7 +37,7 @@ func TestIdleThreadsTakeOver(t *testing.T) {
 	} {
 		job.Ops = []string{"blur:size=5"}
 		for _, s := range []setup{{size: 1, threads: 2}, {size: 2, threads: 1}} {
-			s.tileRows, s.reports = chunk, make([]*ranks.Report, s.size)
+			s.tileRows, s.reports = chunk, make([]*rankstats.Report, s.size)
 			want := run(t, job, s)
 			once := s.decoded()
 			synctest.Test(t, func(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"halorun/internal/rankstats"
 	"halorun/internal/recipe"
 	"halorun/internal/testutil/testsample"
 	"halorun/ranks"
@@ -24,7 +25,7 @@ func TestQuarterTurnsOfTiles(t *testing.T) {
 			want := run(t, job, setup{size: 1})
 			job.Input.Path, job.Ops = in, ops
 			for _, s := range []setup{{size: 1}, {size: 3, head: 3}, {size: 2, threads: 2}, {size: 2, private: true}, {size: 2, stream: true, tileRows: 5}} {
-				s.hosts, s.reports = 1, make([]*ranks.Report, s.members())
+				s.hosts, s.reports = 1, make([]*rankstats.Report, s.members())
 				got := run(t, job, s)
 				if most := width * (height + (s.size-1)*blockRows); !bytes.Equal(got, want) || s.decoded() > int64(most) {
 					t.Errorf("orientation %d, %s, %+v: same bytes: %v; %d pixels decoded", orientation, ops, s, bytes.Equal(got, want), s.decoded())

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"testing"
 
+	"halorun/internal/rankstats"
 	"halorun/internal/recipe"
 	"halorun/internal/testutil/testsample"
 	"halorun/ranks"
@@ -57,7 +58,7 @@ func TestEachChunkIsDecodedOnce(t *testing.T) {
 				private: rng.IntN(3) == 0, tight: rng.IntN(3) == 0, stream: rng.IntN(3) == 0,
 			}
 			s.head = rng.IntN(s.size + 1)
-			s.reports = make([]*ranks.Report, s.members())
+			s.reports = make([]*rankstats.Report, s.members())
 			if got := run(t, job, s); !bytes.Equal(got, want) || s.decoded() != needed {
 				t.Errorf("%+v, %s to %s, %+v: same bytes: %v; %d pixels decoded, want %d", file, ops, job.Format, s, bytes.Equal(got, want), s.decoded(), needed)
 			}
@@ -73,7 +74,7 @@ func TestCropOfWideRows(t *testing.T) {
 	job.Ops = []string{"invert", "crop:x=5007,y=5,width=20,height=10"}
 	want := run(t, job, setup{size: 1})
 	job.Ops = []string{"crop:x=5000,y=2", "crop:x=7,y=3,width=20,height=10", "invert"}
-	s := setup{size: 2, reports: make([]*ranks.Report, 2)}
+	s := setup{size: 2, reports: make([]*rankstats.Report, 2)}
 	if got := run(t, job, s); !bytes.Equal(got, want) || s.decoded() != 200 {
 		t.Errorf("same bytes: %v; %d pixels read", bytes.Equal(got, want), s.decoded())
 	}
@@ -89,7 +90,7 @@ func TestTransposedTiles(t *testing.T) {
 		strips := inBlocks(t, ppm, blocks{height: 8, orientation: orientation})
 		for op, needed := range map[string]int64{"blur:size=5": 150 * 110, "crop:x=50,y=70,width=5,height=5": 32 * 16} {
 			job := ranks.Job{Input: ranks.File{Path: strips}, Recipe: recipe.Recipe{Format: "ppm", Ops: []string{op}}}
-			want, s := run(t, job, setup{size: 1}), setup{size: 3, hosts: 1, reports: make([]*ranks.Report, 3)}
+			want, s := run(t, job, setup{size: 1}), setup{size: 3, hosts: 1, reports: make([]*rankstats.Report, 3)}
 			job.Input.Path = tiles
 			if !bytes.Equal(run(t, job, s), want) || s.decoded() != needed {
 				t.Errorf("orientation %d, %s: other bytes, or %d pixels decoded", orientation, op, s.decoded())

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"halorun/internal/rankstats"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/storage/local"
@@ -62,7 +63,7 @@ func TestSectionsAndEmptySpaceSpareWork(t *testing.T) {
 	in = inBlocks(t, in, blocks{width: 16, height: 16})
 	job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Section: 512}
 	job.Recipe = recipe.Recipe{Ops: []string{"blur:size=3"}, Format: "tiff", Tiling: raster.Tiling{Block: 16}}
-	s := setup{size: ranksOfJob, reports: make([]*ranks.Report, ranksOfJob)}
+	s := setup{size: ranksOfJob, reports: make([]*rankstats.Report, ranksOfJob)}
 	want := run(t, job, s)
 	for rank, r := range s.reports {
 		if r.Tiles == 0 || r.DecodedPixels > width*height/ranksOfJob*5/4 {
@@ -148,7 +149,7 @@ func TestEmptySpaceOfAStack(t *testing.T) {
 		defer f.Close()
 		_, job.Findings, err = job.Inspect(t.Context(), f)
 		must(t, err)
-		s := setup{size: 3, reports: make([]*ranks.Report, 3)}
+		s := setup{size: 3, reports: make([]*rankstats.Report, 3)}
 		same := bytes.Equal(run(t, job, s), run(t, whole(job), setup{size: 1}))
 		if job.Occupied == nil || !same || job.Section == 0 && s.decoded() > 3*400*500 {
 			t.Errorf("%s: the same bytes: %t; occupied: %v; %d pixels decoded", format, same, job.Occupied, s.decoded())

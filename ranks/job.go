@@ -16,6 +16,14 @@ import (
 	"halorun/ranks/sink"
 )
 
+// Options say how ranks work, on one image and on many. None changes the bytes of a result.
+type Options struct {
+	TileRows int  `json:"tile_rows"` // 0: chosen by the head
+	Fsync    bool `json:"fsync"`     // wait until OUTPUT is on the disk
+	// Split is the number of pixels beyond which all ranks may share one of many images, or a plane that needs a decision.
+	Split int64 `json:"split"`
+}
+
 // Job describes a job on one image. All members on the head's host get the same Job; members on
 // other hosts get the result of Elsewhere.
 type Job struct {
@@ -52,21 +60,17 @@ type Job struct {
 	// TimesPlanes asks for Result.PlaneSeconds.
 	TimesPlanes bool `json:"times_planes,omitempty"`
 
-	// Large is the number of pixels beyond which all ranks may share a plane of a stack that needs a decision.
-	Large int64 `json:"large,omitempty"`
-
 	// Section is the least width of the ranges of columns into which the image is divided. With 0
 	// only a wide image is divided, and with WholeRows none.
 	Section int `json:"section,omitempty"`
 
-	TileRows int `json:"tile_rows"` // 0: chosen by the head
-	Shrink   int `json:"shrink"`    // number of times to halve the tile height, to save memory
+	Options
+	Shrink int `json:"shrink"` // number of times to halve the tile height, to save memory
 	// Crowded has the ranks that replace lost ones on a host without a free slot.
 	Crowded []int `json:"-"`
 	machine.Resources
 	Decoder   int64 `json:"decoder"`              // minimum for decoding INPUT, within Memory; see FitMemory
 	ChunkRows int64 `json:"chunk_rows,omitempty"` // for the chunk rows that threads collect, within Memory; see FitMemory
-	Fsync     bool  `json:"fsync"`                // sync OUTPUT before the ranks finish
 
 	Checkpoint checkpoint.Options `json:"checkpoint"`
 	// Sink, unless nil, replaces sink.New.

@@ -19,6 +19,7 @@ import (
 	"halorun/comm"
 	"halorun/comm/commtest"
 	"halorun/internal/machine"
+	"halorun/internal/rankstats"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/recipe/compute"
@@ -51,14 +52,14 @@ func testImage(t testing.TB, path string, width, height, channels int, seed uint
 // setup is one way to run a job. It must not change the bytes of OUTPUT.
 type setup struct {
 	size, threads, tileRows int
-	head                    int             // if equal to size, the head does not compute
-	private                 bool            // only the head can open the files
-	hosts                   int             // number of hosts; 0: one per member
-	tight                   bool            // little memory, so that data goes to scratch files
-	stream                  bool            // OUTPUT is written in order, as a pipe is
-	eager                   bool            // any idle thread causes a new plan; otherwise none does
-	reports                 []*ranks.Report // gets those of the members, unless nil
-	ends                    *atomic.Int64   // unless nil, ranks connect on demand, and this counts the ends of their connections
+	head                    int                 // if equal to size, the head does not compute
+	private                 bool                // only the head can open the files
+	hosts                   int                 // number of hosts; 0: one per member
+	tight                   bool                // little memory, so that data goes to scratch files
+	stream                  bool                // OUTPUT is written in order, as a pipe is
+	eager                   bool                // any idle thread causes a new plan; otherwise none does
+	reports                 []*rankstats.Report // gets those of the members, unless nil
+	ends                    *atomic.Int64       // unless nil, ranks connect on demand, and this counts the ends of their connections
 }
 
 // member is the part of a setup that differs between members.

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"halorun/internal/codec/zarr"
+	"halorun/internal/rankstats"
 	"halorun/internal/raster/links"
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
@@ -71,7 +72,7 @@ func TestEachChunkOnce(t *testing.T) {
 
 	job.Chunks = zarr.Chunk // the launcher has searched for one
 	mu, opened := new(sync.Mutex), make(map[string]int)
-	s := setup{size: 3, head: 3, threads: 2, reports: make([]*ranks.Report, 4)}
+	s := setup{size: 3, head: 3, threads: 2, reports: make([]*rankstats.Report, 4)}
 	got := runWorld(t, job, s, func(m int) member {
 		return member{host: fmt.Sprint(m), job: func(job ranks.Job) ranks.Job {
 			job.Input.Store = &chunkHost{bare: m%2 == 0, mu: mu, opened: opened}

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"halorun/internal/rankstats"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/storage/anywhere"
@@ -29,7 +30,7 @@ func TestResumeFromStore(t *testing.T) {
 		var tiles [3]int64
 		for attempt, size := range []int{2, 3, 2} {
 			server.ReadOnly = attempt == 0
-			s := setup{size: size, threads: 1, reports: make([]*ranks.Report, size)}
+			s := setup{size: size, threads: 1, reports: make([]*rankstats.Report, size)}
 			got := runWorld(t, job, s, func(m int) member {
 				c := checkpoint.Options{
 					Mode: checkpoint.All, Dir: t.TempDir(), Name: fmt.Sprint("attempt", attempt), Resume: attempt > 0,

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/rankstats"
 	"halorun/internal/recipe"
 	"halorun/internal/testutil/testsample"
 	"halorun/internal/testutil/teststack"
@@ -28,7 +29,7 @@ func TestNeighbouringFrames(t *testing.T) {
 		job.Caller.Workers = new(mirror)
 
 		s := setup{size: 1, threads: 1}
-		s.reports = make([]*ranks.Report, s.members())
+		s.reports = make([]*rankstats.Report, s.members())
 		run(t, job, s)
 		if pixels := int64(z.Shape[0] * z.Shape[1] * z.Shape[2] * z.Shape[3]); s.decoded() != pixels {
 			t.Errorf("%s, %+v: %d pixels decoded for %d", ops, z, s.decoded(), pixels)

@@ -49,7 +49,7 @@ func TestOutline(t *testing.T) {
 		for _, ops := range append(chains, []string{"gray", "gray", "edges", "gray", "invert"}) {
 			job := ranks.Job{
 				Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: ops, Format: format, Read: raster.Options{Request: raster.Request{MaxPixels: 1 << 30}}, Quality: 90},
-				Ranks: 3, Resources: machine.Resources{Threads: 2}, TileRows: 4,
+				Ranks: 3, Resources: machine.Resources{Threads: 2}, Options: ranks.Options{TileRows: 4},
 			}
 			p := inspect(t, job)
 			o := job.Outline(p, 1)

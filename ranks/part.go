@@ -24,7 +24,7 @@ func (r *Rank) ledgerStage(stage int) int {
 
 // state returns what decides the part of a first plan, for so many ranks.
 func (j Job) state(out plan.Output, ranks int) compute.State {
-	return compute.State{Done: out.Done, ChunkRows: out.ChunkHeight, Ranks: ranks, Threads: j.threads(), Large: j.Large}
+	return compute.State{Done: out.Done, ChunkRows: out.ChunkHeight, Ranks: ranks, Threads: j.threads(), Large: j.Split}
 }
 
 // choosePart decides what the next plan computes. The results of the same part stay.

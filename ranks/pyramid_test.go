@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/rankstats"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/recipe/compute"
@@ -84,7 +85,7 @@ func TestSamePyramid(t *testing.T) {
 				size: size, head: rng.IntN(size + 1), threads: 1 + rng.IntN(3), tileRows: []int{0, 1, 5, 40}[rng.IntN(4)], private: rng.IntN(2) == 0,
 				hosts: 1 + rng.IntN(2), tight: rng.IntN(3) == 0, eager: rng.IntN(3) == 0, stream: rng.IntN(3) == 0 && !raster.Named(job.Format).Folder,
 			}
-			s.reports = make([]*ranks.Report, s.members())
+			s.reports = make([]*rankstats.Report, s.members())
 			if !bytes.Equal(run(t, job, s), written(t, job)) {
 				t.Errorf("%d×%d, input %d, %+v, %+v: the files differ", width, height, kind, job.Recipe, s)
 			}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"halorun/internal/codec/npy"
+	"halorun/internal/rankstats"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/storage/remote/remotetest"
@@ -29,7 +30,7 @@ func TestReorderedArray(t *testing.T) {
 	}
 	b := &bucket{Server: remotetest.New(t, remotetest.S3), format: "npy"}
 	b.launch(t)
-	runWorld(t, job, setup{size: 3, threads: 2, reports: make([]*ranks.Report, 3)}, func(m int) member {
+	runWorld(t, job, setup{size: 3, threads: 2, reports: make([]*rankstats.Report, 3)}, func(m int) member {
 		return member{host: string(rune('a' + m)), job: func(job ranks.Job) ranks.Job {
 			b.direct(&job)
 			return job

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"halorun/internal/rankstats"
 	"halorun/internal/raster"
 	"halorun/internal/raster/source"
 	"halorun/internal/recipe"
@@ -30,7 +31,7 @@ func TestDeepChunksAreReadBack(t *testing.T) {
 		tiling := raster.Tiling{Block: 16, BlockZ: 2 + rng.IntN(4)}
 		job := ranks.Job{Input: in, Recipe: recipe.Recipe{Ops: ops, Format: []string{"ome-zarr", "ome-zarr-0.4"}[i%2], Tiling: tiling}}
 		s, written := setup{size: 2 + rng.IntN(3), threads: 1 + rng.IntN(2), tight: rng.IntN(2) == 0}, t.TempDir()
-		s.reports = make([]*ranks.Report, s.members())
+		s.reports = make([]*rankstats.Report, s.members())
 		runWorld(t, job, s, func(int) member {
 			return member{job: func(job ranks.Job) ranks.Job {
 				job.Output = ranks.File{Name: written, Path: written}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"halorun/internal/platform"
+	"halorun/internal/rankstats"
 	"halorun/internal/recipe"
 	"halorun/internal/testutil/testsample"
 	"halorun/ranks"
@@ -59,7 +60,7 @@ func TestManyRanksSpareTheHead(t *testing.T) {
 		want := run(t, job, setup{size: 1})
 		for folder, joins := range map[string]bool{dir: false, dir + "/missing": true} {
 			job.Scratch = folder
-			s := setup{size: 6, hosts: 1, reports: make([]*ranks.Report, 6)}
+			s := setup{size: 6, hosts: 1, reports: make([]*rankstats.Report, 6)}
 			if !bytes.Equal(run(t, job, s), want) {
 				t.Errorf("%s, scratch %q: other bytes", in, folder)
 			}
@@ -79,7 +80,7 @@ func TestHeadPassesOnCompressedBytes(t *testing.T) {
 	testImage(t, ppm, width, height, 3, 1)
 	in := inBlocks(t, ppm, blocks{width: 64, height: 64, compression: tiffJPEG})
 	job := ranks.Job{Input: ranks.File{Path: in}, Recipe: recipe.Recipe{Ops: []string{"sharpen"}, Format: "jpeg"}}
-	s := setup{size: 4, private: true, tileRows: 16, reports: make([]*ranks.Report, 4)}
+	s := setup{size: 4, private: true, tileRows: 16, reports: make([]*rankstats.Report, 4)}
 	got := run(t, job, s)
 	st, err := os.Stat(in)
 	if err != nil || !bytes.Equal(got, run(t, job, setup{size: 1})) {
@@ -98,7 +99,7 @@ func TestIdleRanksTakeOver(t *testing.T) {
 	in := inBlocks(t, ppm, blocks{width: 16, height: 32})
 	for format, op := range map[string]string{"ppm": "blur:size=5", "jpeg": "edges"} {
 		job := ranks.Job{Input: ranks.File{Path: in}, Recipe: recipe.Recipe{Ops: []string{op}, Format: format}}
-		s := setup{size: 3, tileRows: 16, reports: make([]*ranks.Report, 3)}
+		s := setup{size: 3, tileRows: 16, reports: make([]*rankstats.Report, 3)}
 		got := runWorld(t, job, s, func(m int) member {
 			return member{host: fmt.Sprint(m), job: func(j ranks.Job) ranks.Job { return j }, probe: meter.Probe{Unit: 256, Gain: 1, At: func(step string, _ int) {
 				if m == 1 && step == "compute" {
@@ -106,7 +107,7 @@ func TestIdleRanksTakeOver(t *testing.T) {
 				}
 			}}}
 		})
-		var all ranks.Report
+		var all rankstats.Report
 		for _, r := range s.reports {
 			all.Add(r)
 		}
@@ -133,7 +134,7 @@ func TestRanksShareLargeStrips(t *testing.T) {
 	t.Parallel()
 	const width, height = 13000, 4000
 	in := blocks{height: 1008}.write(t, make([]byte, width*height), width, height)
-	s := setup{size: 2, reports: make([]*ranks.Report, 2)}
+	s := setup{size: 2, reports: make([]*rankstats.Report, 2)}
 	run(t, ranks.Job{Input: ranks.File{Path: in}, Recipe: recipe.Recipe{Ops: []string{"invert"}, Format: "jpeg"}}, s)
 	if s.decoded() != width*height || s.reports[1].DecodedPixels < width*height/3 {
 		t.Errorf("%d pixels were decoded, %d by the second rank", s.decoded(), s.reports[1].DecodedPixels)

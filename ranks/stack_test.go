@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"halorun/internal/rankstats"
 	"halorun/internal/raster"
 	"halorun/internal/raster/links"
 	"halorun/internal/recipe"
@@ -40,7 +41,7 @@ func anyStack(t *testing.T, rng *rand.Rand, ops []string) ranks.Job {
 		{Format: "ome-zarr", Tiling: raster.Tiling{Block: 16}},
 	}[rng.IntN(5)]
 	r.Ops = ops
-	job := ranks.Job{Input: stackFile(t, z), Recipe: r, Large: rng.Int64N(2) << 40}
+	job := ranks.Job{Input: stackFile(t, z), Recipe: r, Options: ranks.Options{Split: rng.Int64N(2) << 40}}
 	switch kind := rng.IntN(8); {
 	case kind == 0 && z.Shape[0] > 1 && !kernels.AlongZ(ops):
 		job.Read.Project = "median"
@@ -55,7 +56,7 @@ func anyStack(t *testing.T, rng *rand.Rand, ops []string) ranks.Job {
 	if r.Format == "ome-zarr" && job.Read.Project == "" && rng.IntN(4) > 0 {
 		job.BlockZ = 1 + rng.IntN(4)
 	}
-	t.Logf("%+v to %s: %s; large: %d; block-z: %d", z, r.Format, ops, job.Large, job.BlockZ)
+	t.Logf("%+v to %s: %s; large: %d; block-z: %d", z, r.Format, ops, job.Split, job.BlockZ)
 	return job
 }
 
@@ -64,7 +65,7 @@ func TestSharedPlaneKeepsItsStages(t *testing.T) {
 	t.Parallel()
 	const planes, height, stages = 2, 90, 2
 	in := stackFile(t, teststack.Zarr{Shape: [4]int{1, planes, height, 20}, Chunk: [4]int{1, 1, 10, 20}})
-	c := newChanging(t, ranks.Job{Input: in, Recipe: recipe.Recipe{Ops: []string{"otsu"}, Format: "npy"}, TileRows: 1})
+	c := newChanging(t, ranks.Job{Input: in, Recipe: recipe.Recipe{Ops: []string{"otsu"}, Format: "npy"}, Options: ranks.Options{TileRows: 1}})
 	c.join(3)
 	c.runEpoch(t, 20, 0)
 	c.runEpoch(t, 1, 1)
@@ -84,9 +85,9 @@ func TestEachChunkOfAStackIsDecodedOnce(t *testing.T) {
 	rng := rand.New(rand.NewPCG(uint64(testsample.Seed(t)), 49))
 	for _, ops := range [][]string{nil, {"blur:size=9"}, {"otsu"}, {"rotate:angle=90", "median"}} {
 		z := teststack.Any(rng, 30, 139)
-		job := ranks.Job{Input: stackFile(t, z), Recipe: recipe.Recipe{Ops: ops, Format: "ome-tiff", Tiling: raster.Tiling{Block: 16}}, Large: 1 << 40}
+		job := ranks.Job{Input: stackFile(t, z), Recipe: recipe.Recipe{Ops: ops, Format: "ome-tiff", Tiling: raster.Tiling{Block: 16}}, Options: ranks.Options{Split: 1 << 40}}
 		s := setup{size: 2 + rng.IntN(3), threads: 1 + rng.IntN(2), hosts: rng.IntN(2), private: rng.IntN(2) == 0}
-		s.reports = make([]*ranks.Report, s.members())
+		s.reports = make([]*rankstats.Report, s.members())
 		got, all := run(t, job, s), int64(z.Shape[0]*z.Shape[1]*z.Shape[2]*z.Shape[3])
 		if same := bytes.Equal(got, run(t, job, setup{size: 1})); !same || s.decoded() != all {
 			t.Errorf("%+v, %s, %+v: same bytes: %v; %d pixels decoded, want %d", z, ops, s, same, s.decoded(), all)
@@ -101,7 +102,7 @@ func TestSeriesOfOtherSizesKeepTheirLayers(t *testing.T) {
 	in := zarrFile(t, writeSeries(t, t.TempDir(), a, b, a))
 	for _, ops := range [][]string{{"blur:size=9"}, {"otsu"}} {
 		job := ranks.Job{Input: in, Recipe: recipe.Recipe{Ops: ops, Format: "ome-tiff", Tiling: raster.Tiling{Block: 16}}}
-		one := setup{size: 1, threads: 1, reports: make([]*ranks.Report, 1)}
+		one := setup{size: 1, threads: 1, reports: make([]*rankstats.Report, 1)}
 		same := bytes.Equal(run(t, job, one), run(t, job, setup{size: 3, threads: 2}))
 		if want := int64(2*6*150*20 + 6*33*41); !same || one.decoded() != want {
 			t.Errorf("%s: same bytes: %v; %d pixels decoded, want %d", ops, same, one.decoded(), want)

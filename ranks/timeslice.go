@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"halorun/internal/platform"
+	"halorun/internal/rankstats"
 	"halorun/internal/sleep"
 )
 
@@ -20,7 +21,7 @@ const (
 
 // timeSlice returns the turn for a process with this usage, or 0 for the default. On cores of its own it
 // keeps the default, so that its messages do not wait for its threads.
-func timeSlice(u Usage, threads int) time.Duration {
+func timeSlice(u rankstats.Usage, threads int) time.Duration {
 	share := u.CPUSeconds / u.AgeSeconds / float64(threads)
 	if slice := time.Duration(share * float64(usageInterval)); share < 0.5 && u.QueuedSeconds > u.CPUSeconds && slice >= leastSlice {
 		return slice
@@ -33,7 +34,7 @@ func lengthenTimeSlices(ctx context.Context, threads int) {
 	before := OwnUsage()
 	var slice time.Duration
 	for wait := usageInterval; sleep.For(ctx, wait); wait *= 3 {
-		slice = timeSlice(OwnUsage().Since(before), threads)
+		slice = timeSlice(OwnUsage().Minus(before), threads)
 		platform.SetTimeSlice(slice)
 	}
 	if slice > 0 {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/rankstats"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
@@ -86,7 +87,7 @@ func TestRanksUploadTheirParts(t *testing.T) {
 		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: asked}
 		want := run(t, job, setup{size: 1})
 		b := &bucket{Server: remotetest.New(t, remotetest.S3), format: asked.Format}
-		s := setup{size: 4, threads: 2, reports: make([]*ranks.Report, 4)}
+		s := setup{size: 4, threads: 2, reports: make([]*rankstats.Report, 4)}
 		for attempt := range 2 {
 			b.launch(t)
 			runWorld(t, job, s, func(m int) member {

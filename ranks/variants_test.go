@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/rankstats"
 	"halorun/internal/raster"
 	"halorun/internal/raster/links"
 	"halorun/internal/recipe"
@@ -154,12 +155,12 @@ func checkParts(t *testing.T, job ranks.Job, size image.Point, want []byte, rng 
 		if c.area != whole {
 			job.Ops = []string{fmt.Sprintf("crop:%dx%d+%d+%d", c.area.Dx(), c.area.Dy(), c.area.Min.X, c.area.Min.Y)}
 		}
-		c.reports = make([]*ranks.Report, c.members())
+		c.reports = make([]*rankstats.Report, c.members())
 		got := npySamples(run(t, job, c.setup))
 		if !bytes.Equal(got, cropOf(want, size, c.area)) {
 			t.Errorf("%v, %+v: the samples differ from those of one thread", c.area, c.setup)
 		}
-		decoders := slices.DeleteFunc(c.reports, func(r *ranks.Report) bool { return r.DecodedPixels == 0 })
+		decoders := slices.DeleteFunc(c.reports, func(r *rankstats.Report) bool { return r.DecodedPixels == 0 })
 		ranksShareFile := c.area == whole && c.size > 1 && !c.private
 		if ranksShareFile && len(decoders) < 2 && hasParts(t, job) {
 			t.Errorf("%+v: one rank has decoded all rows", c.setup)

@@ -10,6 +10,7 @@ import (
 
 	"gonum.org/v1/gonum/mat"
 
+	"halorun/internal/rankstats"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/testutil/testsample"
@@ -125,7 +126,7 @@ func TestVolumesEqualTheirReferences(t *testing.T) {
 		// Small chunks give several turns, which the second job reads as an ordinary stack.
 		job.Ops, job.Format, job.Tiling = ops, "ome-tiff", raster.Tiling{Block: 16}
 		s := setup{size: 1 + rng.IntN(4), threads: 1 + rng.IntN(2), hosts: rng.IntN(2), private: rng.IntN(2) == 0}
-		s.reports = make([]*ranks.Report, s.members())
+		s.reports = make([]*rankstats.Report, s.members())
 		again := ranks.Job{Input: fileWith(t, "tif", run(t, job, s)), Recipe: recipe.Recipe{Format: "npy"}}
 		same := bytes.Equal(arrayOf(run(t, again, setup{size: 1})), want)
 		chain, err := kernels.Parse(ops)

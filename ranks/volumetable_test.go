@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/rankstats"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/recipe/compute"
@@ -151,7 +152,7 @@ func TestTablesAlongZ(t *testing.T) {
 			}
 
 			spread, s := withTable(t, job), setup{size: 1 + rng.IntN(4), threads: 1 + rng.IntN(2), private: rng.IntN(2) == 0}
-			s.reports = make([]*ranks.Report, s.members())
+			s.reports = make([]*rankstats.Report, s.members())
 			run(t, spread, s)
 			lines := content(t, spread.Table.Path)
 			columns := mustHaveRows(t, lines, plainObjects(shape, labels, samples, planes))

@@ -7,6 +7,7 @@ import (
 
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/platform"
+	"halorun/internal/rankstats"
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/ranks/group"
@@ -122,7 +123,7 @@ func (r *Rank) leastOfHead(weights []float64) float64 {
 
 // isUnderestimated reports whether the head, to which an estimate has left all rows, needs so much more time for them that other
 // hosts pay after all. It has done a share of the stage with that usage. If so, later estimates begin with its cost.
-func (r *Rank) isUnderestimated(used Usage, done float64) bool {
+func (r *Rank) isUnderestimated(used rankstats.Usage, done float64) bool {
 	const leastSeconds, leastLeft, leastGain = 0.3, 2, 2
 	if used.AgeSeconds < leastSeconds || done == 0 || used.AgeSeconds*(1-done)/done < leastLeft {
 		return false

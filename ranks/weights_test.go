@@ -8,6 +8,7 @@ import (
 
 	"halorun/comm"
 	"halorun/comm/commtest"
+	"halorun/internal/rankstats"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/ranks/group"
@@ -71,14 +72,14 @@ func TestCostlyRowsLeaveTheHead(t *testing.T) {
 
 	for _, c := range []struct {
 		name string
-		used Usage
+		used rankstats.Usage
 		done float64
 		want bool
 	}{
-		{"costly", Usage{AgeSeconds: 1, CPUSeconds: 1}, 0.01, true},
-		{"waiting for a processor", Usage{AgeSeconds: 1, CPUSeconds: 0.005}, 0.01, false},
-		{"too early to tell", Usage{AgeSeconds: 0.1, CPUSeconds: 0.1}, 0.001, false},
-		{"nearly done", Usage{AgeSeconds: 100, CPUSeconds: 100}, 0.99, false},
+		{"costly", rankstats.Usage{AgeSeconds: 1, CPUSeconds: 1}, 0.01, true},
+		{"waiting for a processor", rankstats.Usage{AgeSeconds: 1, CPUSeconds: 0.005}, 0.01, false},
+		{"too early to tell", rankstats.Usage{AgeSeconds: 0.1, CPUSeconds: 0.1}, 0.001, false},
+		{"nearly done", rankstats.Usage{AgeSeconds: 100, CPUSeconds: 100}, 0.99, false},
 	} {
 		r := New(meter.Began, meter.Probe{})
 		r.world, r.job, r.image, r.plan.Readers = headOf(t, "abc"), job, image, []bool{true, false, false}

@@ -41,8 +41,8 @@ func tooLarge(ranks int, format string, args ...any) error {
 type Runner struct {
 	// for all jobs, except INPUT and the placement of ranks. They write beside its OUTPUT.
 	Options job.Request
-	Launch  func(ranks int) launcher.Config // hosts of the ranks, and how to reach them
-	Flags   []string                        // the options as text, for the results
+	Launch  func(ranks int) launcher.Setup // hosts of the ranks, and how to reach them
+	Flags   []string                       // the options as text, for the results
 	Run     func(context.Context, job.Request) (*job.Report, error)
 }
 

@@ -12,12 +12,12 @@ import (
 
 	"halorun/bench"
 	"halorun/hostfiles"
+	"halorun/internal/rankstats"
 	"halorun/internal/recipe"
 	"halorun/internal/testutil/testfacts"
 	"halorun/job"
 	"halorun/launcher"
 	"halorun/launcher/roster"
-	"halorun/ranks"
 )
 
 // standIn replaces real jobs: it records the number of ranks and writes a given output.
@@ -56,8 +56,8 @@ func (s *standIn) run(ctx context.Context, o job.Request) (*job.Report, error) {
 func stage(t *testing.T, s *standIn, numbers ...int) *Plan {
 	t.Helper()
 	p := &Plan{
-		Jobs: Runner{Options: job.Request{Recipe: recipe.Recipe{Ops: []string{"invert"}}}, Run: s.run, Launch: func(ranks int) launcher.Config {
-			return launcher.Config{Hosts: []hostfiles.Host{{Name: "here"}}, Placement: make([]int, ranks)}
+		Jobs: Runner{Options: job.Request{Recipe: recipe.Recipe{Ops: []string{"invert"}}}, Run: s.run, Launch: func(ranks int) launcher.Setup {
+			return launcher.Setup{Hosts: []hostfiles.Host{{Name: "here"}}, Placement: make([]int, ranks)}
 		}},
 		Threads: 1, Cores: 2, Synthetic: &bench.Size{Width: 4, Height: 2}, Input: "synthetic:4x2", Repeat: 3, Out: filepath.Join(t.TempDir(), "out"),
 	}
@@ -170,7 +170,7 @@ func TestWarmUpDiffers(t *testing.T) {
 // to the process.
 func TestThreads(t *testing.T) {
 	rank := func(start, compute float64) job.RankReport {
-		return job.RankReport{Threads: 2, Report: ranks.Report{Seconds: ranks.Seconds{Start: start, Compute: compute}}}
+		return job.RankReport{Threads: 2, Report: rankstats.Report{Seconds: rankstats.Seconds{Start: start, Compute: compute}}}
 	}
 	if run := runOf(&job.Report{Ranks: []job.RankReport{rank(0.5, 6), rank(0.7, 8)}}); run.steps.Start != 0.6 || run.slowest.Start != 0.7 || run.steps.Compute != 3.5 || run.slowest.Compute != 4 {
 		t.Errorf("%+v", run)

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"halorun/bench"
+	"halorun/internal/rankstats"
 	"halorun/job"
-	"halorun/ranks"
 )
 
 // Study holds all results, and is saved as scaling.json. Scripts rely on its names.
@@ -146,7 +146,7 @@ func spreadOf(values []float64) Spread {
 }
 
 // Steps holds the seconds in each step of a job, such as reading, computing and writing.
-type Steps struct{ ranks.Seconds }
+type Steps struct{ rankstats.Seconds }
 
 // stepNames returns the names for the values of Steps.list.
 func stepNames() []string {

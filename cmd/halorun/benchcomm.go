@@ -70,7 +70,8 @@ func benchComm(c *cli.Context) error {
 	if o.np == 0 && len(o.hosts) == 0 {
 		o.np = 2
 	}
-	config := launcher.Config{Threads: 1, Job: job.NewID(), Notices: func(text notice.Text) { log.Warn(text.In(asFlag)) }}
+	config := launcher.Config{Threads: 1, Job: job.NewID()}
+	config.Notices = func(text notice.Text) { log.Warn(text.In(asFlag)) }
 	if config.Hosts, config.Placement, err = o.place(); err != nil {
 		return err
 	}
@@ -78,7 +79,7 @@ func benchComm(c *cli.Context) error {
 	fullest := slices.MaxFunc(hosts, func(a, b placedHost) int { return len(a.Ranks) - len(b.Ranks) })
 	plan := traffic.Plan{Cases: traffic.Cases(len(config.Placement), len(fullest.Ranks)), Duration: c.Duration("duration")}
 	spec := member.Spec{Traffic: &plan}
-	if err := parseConnect(c, &config, &spec.Network); err != nil {
+	if err := parseConnect(c, &config.Setup, &spec.Network); err != nil {
 		return err
 	}
 	if err := spec.Configure(&config); err != nil {

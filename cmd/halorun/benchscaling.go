@@ -127,7 +127,7 @@ func parseScaling(ctx context.Context, c, jobLine *cli.Context, o *runOptions) (
 		return nil, err
 	}
 	o.printNotice(newCommandLog(c.Bool("quiet"), false))
-	p.Jobs = scaling.Runner{Options: o.Request, Flags: jobArguments(jobLine), Run: job.Run, Launch: func(ranks int) launcher.Config {
+	p.Jobs = scaling.Runner{Options: o.Request, Flags: jobArguments(jobLine), Run: job.Run, Launch: func(ranks int) launcher.Setup {
 		here := o.hostOptions
 		here.np = ranks
 		l := o.Launch

@@ -134,18 +134,19 @@ func checkHosts(c *cli.Context) error {
 // probeHosts starts a process on each host, which checks the host and its connections.
 func probeHosts(ctx context.Context, c *cli.Context, o hostOptions) (*check, error) {
 	config := launcher.Config{
-		Hosts: o.hosts, AgentArgs: []string{member.AgentName}, RankArgs: []string{member.ProbeName}, Version: version.Build(), Threads: 1, Job: job.NewID(),
-		Dir: c.String("wdir"), SkipUnreachable: true, Executable: member.Program(),
+		Setup:     launcher.Setup{Hosts: o.hosts, Dir: c.String("wdir"), Executable: member.Program()},
+		AgentArgs: []string{member.AgentName}, RankArgs: []string{member.ProbeName}, Version: version.Build(), Threads: 1, Job: job.NewID(),
 	}
+	config.SkipUnreachable = true
 	var spec member.Spec
-	if err := parseConnect(c, &config, &spec.Network); err != nil {
+	if err := parseConnect(c, &config.Setup, &spec.Network); err != nil {
 		return nil, err
 	}
 	for i := range o.hosts {
 		config.Placement = append(config.Placement, i)
 	}
 	var err error
-	if config.Send, spec.Code, err = codeToCheck(ctx, c, config); err != nil {
+	if config.Send, spec.Code, err = codeToCheck(ctx, c, config.Setup); err != nil {
 		return nil, asUsageError(err)
 	}
 	if config.Send != nil {
@@ -169,7 +170,7 @@ func probeHosts(ctx context.Context, c *cli.Context, o hostOptions) (*check, err
 
 // codeToCheck returns what a job with the same flags would send, and how it would start Python.
 // Both are nil unless the command line has such flags.
-func codeToCheck(ctx context.Context, c *cli.Context, hosts launcher.Config) (*sent.Set, *member.Code, error) {
+func codeToCheck(ctx context.Context, c *cli.Context, hosts launcher.Setup) (*sent.Set, *member.Code, error) {
 	asked := forThisJob(c, "python") || forThisJob(c, "send") || c.IsSet("python-env")
 	if !asked || c.Command.Name != "check" { // bench scaling probes the hosts, too
 		return nil, nil, nil

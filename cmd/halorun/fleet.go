@@ -10,6 +10,7 @@ import (
 	"halorun/cmd/internal/orders"
 	"halorun/job"
 	"halorun/launcher"
+	"halorun/launcher/jobs"
 	"halorun/launcher/observe/progress"
 )
 
@@ -34,6 +35,7 @@ type fleetOwner struct {
 	about func() orders.About
 	fleet *launcher.Fleet
 	log   *slog.Logger
+	head  *jobs.Head // nil if no other machine can take over
 
 	pixels  func() (done, waiting float64)
 	failure error // of a job, when its parts are stopped
@@ -77,11 +79,12 @@ func (o *runOptions) about() orders.About { return orders.About{Job: o.Board.Sna
 
 // runWithFleet runs the job while its hosts may change. If it does not start, its report stays that
 // of a job that has not begun.
-func (o *runOptions) runWithFleet(ctx context.Context, report *job.Report) (*job.Report, error) {
+func (o *runOptions) runWithFleet(ctx context.Context, role job.Role, report *job.Report) (*job.Report, error) {
 	owner := &fleetOwner{
 		about: o.about,
 		fleet: o.Launch.Fleet,
 		log:   o.Log,
+		head:  role.Head,
 
 		pixels: func() (done, waiting float64) { return progress.Pixels(o.Board) },
 	}
@@ -93,6 +96,6 @@ func (o *runOptions) runWithFleet(ctx context.Context, report *job.Report) (*job
 	if err != nil {
 		return report, err
 	}
-	report, owner.failure = job.Run(ctx, o.Request)
+	report, owner.failure = role.Run(ctx, o.Request)
 	return report, owner.failure
 }

@@ -59,7 +59,7 @@ func parseGrow(c *cli.Context, o *runOptions) (fleetStarter, error) {
 		}
 		config.Notes = filepath.Join(filepath.Dir(root), "machines")
 		config.Fleet, config.Pixels, config.Log = owner.fleet, owner.pixels, owner.log
-		head := o.Checkpoint.Head
+		head := owner.head
 		if head != nil {
 			config.Inherited = head.Inherited
 			config.Succession = []string{c.String("login"), head.Place.Root, head.Key, head.Run}

@@ -143,12 +143,12 @@ func (o *hostOptions) place() ([]hostfiles.Host, []int, error) {
 }
 
 // parseConnect parses connectFlags into l and n.
-func parseConnect(c *cli.Context, l *launcher.Config, n *client.Network) error {
+func parseConnect(c *cli.Context, l *launcher.Setup, n *client.Network) error {
 	l.SSH, l.SSHArgs = strings.Fields(c.String("ssh")), c.StringSlice("ssh-arg")
 	l.Fanout, l.LaunchTimeout, l.RemotePath = c.Int("fanout"), c.Duration("launch-timeout"), c.String("remote-path")
 	n.Interface, n.NoEncrypt, n.Ports = c.String("iface"), c.Bool("no-encrypt"), c.String("port-range")
 	if k := clusterOf(c); k != nil {
-		l.Via, l.Name = k.Via, k.Here
+		l.Engine, l.Name = k, k.Here
 	}
 	if err := l.UseNetwork(*n); err != nil {
 		return usageError{err}

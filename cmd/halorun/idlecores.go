@@ -68,7 +68,7 @@ func (o *hostOptions) idleCores(hosts []launcher.HostResult, threads int) string
 		"give each host its number, such as '%s' in %s", idle, all, line, example.Origin)
 }
 
-// noticeIdleCores returns a launcher.Config.Started that prints the notice of idleCores once.
+// noticeIdleCores returns a launcher.Watchers.Started that prints the notice of idleCores once.
 func (o *hostOptions) noticeIdleCores(log *slog.Logger, threads int) func([]launcher.HostResult) {
 	var once sync.Once
 	return func(hosts []launcher.HostResult) {

@@ -106,7 +106,7 @@ func (o *runOptions) printNotices() {
 	}
 	o.hostOptions.printNotice(o.Log)
 	if !kernels.RunsCode(o.Ops) { // such code may use all cores, or a GPU
-		o.Launch.Started = o.noticeIdleCores(o.Log, o.Threads)
+		o.Started = o.noticeIdleCores(o.Log, o.Threads)
 	}
 	if o.Checkpoint.Resume && o.Checkpoint.Root == "" {
 		o.Log.Warn("cannot resume: this user has no home folder, so the job runs without checkpoints; set HOME or --checkpoint-dir")

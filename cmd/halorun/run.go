@@ -513,7 +513,7 @@ func (o *runOptions) run(ctx context.Context) (err error) {
 	o.printNotices()
 	ctx, watcher, stop := signals.Watch(ctx, o.timeout, o.Log, o.reporter.console)
 	defer stop()
-	o.Suspend, o.Launch.Save = watcher.Suspend, watcher.Save
+	o.Suspend, o.Save = watcher.Suspend, watcher.Save
 	o.Checkpoint.Settings = settingsOf
 	metricsFile, err := o.startMetricsFile()
 
@@ -521,8 +521,8 @@ func (o *runOptions) run(ctx context.Context) (err error) {
 		err = o.printPlan(ctx)
 	} else if err == nil {
 		defer o.claimOutput(o.Log)()
-		err = o.asHead(ctx, report, func(ctx context.Context) (*job.Report, error) {
-			attempt, err := o.runGuarded(ctx, watcher, report)
+		err = o.asHead(ctx, report, func(ctx context.Context, role job.Role) (*job.Report, error) {
+			attempt, err := o.runGuarded(ctx, role, watcher, report)
 			if !errors.Is(err, job.ErrCutOff) { // otherwise this process goes on as a standby
 				report = attempt
 			}
@@ -574,13 +574,13 @@ func (o *runOptions) run(ctx context.Context) (err error) {
 
 // runGuarded runs the job while its metrics are served, and guards what OUTPUT replaces. It returns the given report if
 // the job cannot begin.
-func (o *runOptions) runGuarded(ctx context.Context, watcher *signals.Watcher, report *job.Report) (*job.Report, error) {
+func (o *runOptions) runGuarded(ctx context.Context, role job.Role, watcher *signals.Watcher, report *job.Report) (*job.Report, error) {
 	o.Results = o.knownResults(ctx)
 	stop, err := o.serve()
 	if err != nil {
 		return report, err
 	}
-	watcher.RunSuspendable(ctx, func() { report, err = o.runWithFleet(ctx, report) })
+	watcher.RunSuspendable(ctx, func() { report, err = o.runWithFleet(ctx, role, report) })
 	stop()
 	return report, asUsageError(err)
 }

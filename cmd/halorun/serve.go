@@ -28,6 +28,7 @@ import (
 	"halorun/internal/table"
 	"halorun/job"
 	"halorun/job/monitor"
+	"halorun/launcher"
 	"halorun/launcher/jobs"
 	"halorun/launcher/signals"
 	"halorun/ranks"
@@ -262,7 +263,7 @@ func (s *serveOptions) parseRanks(c *cli.Context) error {
 	if err := o.parseFleet(c); err != nil {
 		return err
 	}
-	s.pool = pool.Config{Launch: o.Launch, Network: o.Network}
+	s.pool = pool.Config{Launch: launcher.Config{Setup: o.Launch}, Network: o.Network}
 	s.hosts, s.fleetStarters = o.hostOptions, o.fleetStarters
 	s.pool.Launch.RestartWindow = time.Hour
 	var err error

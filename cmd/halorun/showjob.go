@@ -180,10 +180,9 @@ func printSplit(w io.Writer, a *history.Attempt) error {
 		all = append(all, *r.Head)
 	}
 	for _, one := range all {
-		s := one.Seconds
 		fmt.Fprintf(t, "%s\t%s\t%d", roster.RankName(one.Rank), one.Host, one.Tiles)
-		for _, x := range []float64{s.Start, s.Read, s.Scatter, s.Halo, s.Compute, s.Checkpoint, s.Gather, s.Write} {
-			fmt.Fprintf(t, "\t%.3f", x)
+		for _, x := range one.Seconds.Steps() {
+			fmt.Fprintf(t, "\t%.3f", *x)
 		}
 		fmt.Fprintln(t, "\t")
 	}

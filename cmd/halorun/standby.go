@@ -18,7 +18,7 @@ import (
 
 // asHead calls run while this process is the head of its job. A standby may instead get the outcome from another head,
 // and then notes the job in idle, the report of a job that has not begun.
-func (o *runOptions) asHead(ctx context.Context, idle *job.Report, run func(context.Context) (*job.Report, error)) error {
+func (o *runOptions) asHead(ctx context.Context, idle *job.Report, run func(context.Context, job.Role) (*job.Report, error)) error {
 	c := &o.Checkpoint
 	isStream := files.IsStream(o.Input) || files.IsStream(o.Output) || o.Input == "@-"
 	if isStream && c.Standby {

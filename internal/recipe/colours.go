@@ -23,7 +23,8 @@ func (r Recipe) canvas(in raster.Info, chain kernels.Chain) kernels.Canvas {
 	c.Lossy, c.LikeLabels = in.HasNoClasses(), in.LikeLabels
 	c.AlphaHides = in.Mask == metadata.MaskIsAlpha || r.Read.Nodata == raster.NodataAlpha
 	c.With, c.World = in.With, in.World(chain.Units())
-	c.NoMissing, c.Mask = r.Read.Nodata == raster.NodataNone, maskFacts(in)
+	c.NoMissing, c.Mask.HasNodata = r.Read.Nodata == raster.NodataNone, in.Nodata != ""
+	c.Mask.Zero, c.Mask.Step = storedZero(in)
 	c.Behind = r.Read.Background
 	if in.Narrowed {
 		c.Names = in.AllNames
@@ -41,15 +42,14 @@ func (r Recipe) canvas(in raster.Info, chain kernels.Chain) kernels.Canvas {
 	return c
 }
 
-// maskFacts says what may spoil an input as a mask.
-func maskFacts(in raster.Info) kernels.MaskFacts {
-	facts := kernels.MaskFacts{HasNodata: in.Nodata != ""}
+// storedZero returns the sample that stands for a real 0, and how far others may lie from it. step is 0 if only 0 does.
+func storedZero(in raster.Info) (zero, step float64) {
 	if band := in.FirstBand(); band.Offset != 0 {
-		facts.Zero, facts.Step = band.Zero(), 1
+		return band.Zero(), 1
 	} else if band := in.FileBand(0); in.Unscaled && band.Offset != 0 && math.Abs(band.Scale) < 0.01 {
-		facts.Step = math.Abs(band.Scale)
+		return 0, math.Abs(band.Scale)
 	}
-	return facts
+	return 0, 0
 }
 
 // flattensLast returns the types of samples for which the background replaces alpha after the

@@ -6,8 +6,8 @@ import (
 	"syscall"
 
 	"halorun/internal/platform"
+	"halorun/internal/rankstats"
 	"halorun/internal/raster/codec"
-	"halorun/ranks"
 )
 
 // codeUsage measures the running processes of python and exec, which are in the rank's process group. The kernel
@@ -18,7 +18,7 @@ type codeUsage struct {
 }
 
 // addTo adds their usage to the rank's. c may be nil.
-func (c *codeUsage) addTo(u *ranks.Usage) {
+func (c *codeUsage) addTo(u *rankstats.Usage) {
 	if c == nil {
 		return
 	}

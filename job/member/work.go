@@ -47,30 +47,16 @@ func newRankWork(began time.Time, spec Spec, probe meter.Probe) *rankWork {
 }
 
 // result returns what the launcher gets as this rank's result.
-func (work *rankWork) result() any {
+func (work *rankWork) result() (r *ranks.Result) {
 	if work.manyImages != nil {
-		r := work.manyImages.Result()
-		r.Orphans = len(work.orphans) > 0
-		work.code.addTo(&r.Usage)
-		r.Stores = work.spec.store().Remote.Counts()
-		return struct {
-			*folder.Result
-			Pacing
-		}{r, Pacing{worker.Paces()}}
+		r = work.manyImages.Result()
+	} else {
+		r = work.oneImage.Result()
 	}
-	r := work.oneImage.Result()
-	r.Orphans = len(work.orphans) > 0
+	r.Orphans, r.Paces = len(work.orphans) > 0, worker.Paces()
 	work.code.addTo(&r.Usage)
 	r.Stores = work.spec.store().Remote.Counts()
-	return struct {
-		*ranks.Result
-		Pacing
-	}{r, Pacing{worker.Paces()}}
-}
-
-// Pacing is the part of a rank's result about the calls of user code and readers.
-type Pacing struct {
-	Paces []worker.Pace `json:"paces,omitempty"`
+	return r
 }
 
 func (work *rankWork) save() {

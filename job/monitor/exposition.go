@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"halorun/internal/rankstats"
 	"halorun/launcher/observe"
 	"halorun/launcher/observe/progress"
 	"halorun/launcher/roster"
@@ -130,7 +131,7 @@ func hostFamilies(hosts []observe.Host) []family {
 	return []family{counts, states}
 }
 
-// steps returns the names of the steps in a rank's seconds.
+// steps returns the names of rankstats.Seconds.Steps.
 func steps() []string {
 	return []string{"start", "read", "scatter", "halo", "compute", "checkpoint", "gather", "write"}
 }
@@ -138,27 +139,18 @@ func steps() []string {
 // rankFamilies returns the metrics of ranks. Counters are sums over all members that had the rank,
 // so that they never fall.
 func rankFamilies(s *observe.Status, st *progress.Standing) []family {
-	sums := make(map[int]observe.Part)
+	sums := make(map[int]rankstats.Part)
 	restarts := make(map[int]int)
-	add := func(rank int, p observe.Part) {
+	add := func(rank int, p rankstats.Part) {
 		sum := sums[rank]
-		sum.Tiles += p.Tiles
-		sum.TilesRestored += p.TilesRestored
+		sum.Add(&p.Report)
 		sum.Computed += p.Computed
 		sum.Images += p.Images
-		sum.BytesSent += p.BytesSent
-		sum.BytesReceived += p.BytesReceived
 		sum.CPUSeconds += p.CPUSeconds
-		if sum.Seconds == nil {
-			sum.Seconds = make(map[string]float64)
-		}
-		for step, x := range p.Seconds {
-			sum.Seconds[step] += x
-		}
 		sums[rank] = sum
 	}
 	for i := range s.Lost {
-		add(s.Lost[i].Rank, s.Lost[i].Part())
+		add(s.Lost[i].Rank, s.Lost[i].Part)
 		restarts[s.Lost[i].Rank]++
 	}
 	for _, r := range st.Ranks {
@@ -190,8 +182,8 @@ func rankFamilies(s *observe.Status, st *progress.Standing) []family {
 			f[i].samples = append(f[i].samples, sample{labels, x})
 		}
 		last := &f[len(f)-1]
-		for _, step := range steps() {
-			last.samples = append(last.samples, sample{append([]string{"step", step}, labels...), sum.Seconds[step]})
+		for i, step := range steps() {
+			last.samples = append(last.samples, sample{append([]string{"step", step}, labels...), *sum.Seconds.Steps()[i]})
 		}
 	}
 	return f

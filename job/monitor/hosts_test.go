@@ -21,7 +21,7 @@ func TestChangingHosts(t *testing.T) {
 	var m progress.Meter
 	look := func(epoch, left int) (observe.Status, progress.Standing) {
 		for rank, host := range []string{"vm1", "vm2", "vm3"} {
-			b.Progress(rank, uint32(rank), host, fmt.Appendf(nil, `{"epoch":%d,"all":100,"left":%d}`, epoch, left))
+			b.Progress(reported(rank, uint32(rank), host, fmt.Appendf(nil, `{"epoch":%d,"all":100,"left":%d}`, epoch, left)))
 		}
 		s := b.Snapshot()
 		s.Time = time.Unix(int64(epoch), 0)

@@ -18,6 +18,7 @@ import (
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
 
+	"halorun/internal/rankstats"
 	"halorun/internal/testutil/testfacts"
 	"halorun/launcher/observe"
 	"halorun/launcher/observe/progress"
@@ -29,10 +30,10 @@ func busy() *observe.Board {
 	b := observe.NewBoard(observe.Job{ID: "j", Run: "j", Version: "1", Began: time.Now(), Input: "a \"b\"\n\\c\xff.ppm", Output: "out", Size: 2})
 	b.Describe("j", observe.Image{Width: 10, Height: 20}, []string{"invert", "blur:size=3"})
 	b.CountImages(observe.Images{Done: 3, Failed: 1, Resumed: 2, All: 9, Listed: true})
-	b.Progress(0, 0, "h1", []byte(`{"epoch":2,"tiles":3,"bytes_sent":10,"cpu_seconds":1.5,"resident_bytes":4096,"seconds":{"halo":1}}`))
-	b.Progress(1, 1, "h1", []byte(`{"epoch":1,"tiles":5,"bytes_sent":7,"seconds":{"halo":2}}`))
-	b.Progress(1, 2, "h2", []byte(`{"epoch":2,"tiles":1,"bytes_sent":1,"seconds":{"halo":0.5}}`))
-	b.Progress(roster.HeadRank, 3, "h3", []byte(`{"epoch":2}`))
+	b.Progress(reported(0, 0, "h1", []byte(`{"epoch":2,"tiles":3,"bytes_sent":10,"cpu_seconds":1.5,"resident_bytes":4096,"seconds":{"halo":1}}`)))
+	b.Progress(reported(1, 1, "h1", []byte(`{"epoch":1,"tiles":5,"bytes_sent":7,"seconds":{"halo":2}}`)))
+	b.Progress(reported(1, 2, "h2", []byte(`{"epoch":2,"tiles":1,"bytes_sent":1,"seconds":{"halo":0.5}}`)))
+	b.Progress(reported(roster.HeadRank, 3, "h3", []byte(`{"epoch":2}`)))
 	b.Event(roster.Event{Rank: 1, What: "was killed"})
 	return b
 }
@@ -108,7 +109,7 @@ func TestMetricsValues(t *testing.T) {
 func TestHealth(t *testing.T) {
 	at := time.Now()
 	rank := func(n int, epoch int, silent time.Duration) observe.Rank {
-		return observe.Rank{Rank: n, Host: "h", Heard: at.Add(-silent), Result: fmt.Appendf(nil, `{"epoch":%d}`, epoch)}
+		return observe.Rank{Rank: n, Host: "h", Heard: at.Add(-silent), Part: rankstats.Part{Epoch: uint32(epoch)}}
 	}
 	ended := func(state, why string) observe.Status {
 		return observe.Status{State: state, End: &observe.End{State: state, Error: why}, Ranks: []observe.Rank{rank(0, 1, time.Hour)}}

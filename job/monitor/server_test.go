@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -30,7 +31,7 @@ func home(t *testing.T, dir string) {
 func board(run string) *observe.Board {
 	b := observe.NewBoard(observe.Job{ID: run, Run: run, Began: time.Now(), Size: 2})
 	b.Describe(run, observe.Image{Width: 10, Height: 20}, []string{"invert"})
-	b.Progress(0, 0, "h1", []byte(`{"epoch":1,"all":20,"left":20,"since":5,"computed":5}`))
+	b.Progress(reported(0, 0, "h1", []byte(`{"epoch":1,"all":20,"left":20,"since":5,"computed":5}`)))
 	return b
 }
 
@@ -84,7 +85,7 @@ func TestServe(t *testing.T) {
 			t.Errorf("%q is the name of %d jobs, want %d", name, len(got), want)
 		}
 	}
-	if got := look(t, l, "aabb")[0]; got.ID != "aabbccdd" || got.Image.Height != 20 || got.Ranks[0].Part().Computed != 5 {
+	if got := look(t, l, "aabb")[0]; got.ID != "aabbccdd" || got.Image.Height != 20 || got.Ranks[0].Part.Computed != 5 {
 		t.Errorf("%+v", got)
 	}
 	s.Close()
@@ -181,7 +182,7 @@ func TestWatchers(t *testing.T) {
 			l := new(Local)
 			defer l.Close()
 			for range 10 {
-				b.Progress(i%3, 0, "h1", []byte(fmt.Sprintf(`{"computed":%d}`, i)))
+				b.Progress(reported(i%3, 0, "h1", []byte(fmt.Sprintf(`{"computed":%d}`, i))))
 				if got := look(t, l, ""); len(got) != 1 || got[0].State != observe.Running {
 					t.Errorf("%+v", got)
 				}
@@ -308,4 +309,11 @@ func TestAcceptFails(t *testing.T) {
 		c.Close()
 		<-closed
 	}
+}
+
+// reported returns the report of a rank that has sent result.
+func reported(rank int, member uint32, host string, result []byte) observe.Rank {
+	r := observe.Rank{Rank: rank, Member: member, Host: host, Result: result}
+	_ = json.Unmarshal(result, &r.Part) // the test sees what is missing
+	return r
 }

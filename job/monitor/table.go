@@ -132,9 +132,9 @@ func ranksTable(st *progress.Standing, left []observe.Rank) table {
 	}
 	for _, r := range left {
 		if st.Images != nil {
-			all += r.Part().Images
+			all += r.Part.Images
 		} else {
-			all += r.Part().Tiles
+			all += r.Part.Tiles
 		}
 	}
 	if len(st.Ranks)+len(left) > 1 {

@@ -31,7 +31,7 @@ func snapshot(sizes ...int) *Snapshot {
 		b := observe.NewBoard(observe.Job{ID: fmt.Sprint("job", i), Run: fmt.Sprint("job", i), Began: time.Now(), Input: "in\x1b[2J.ppm", Size: n})
 		b.Describe(fmt.Sprint("job", i), observe.Image{Width: 10, Height: 20}, []string{"invert"})
 		for r := range n {
-			b.Progress(r, uint32(r), fmt.Sprint("host", r/2), []byte(`{"epoch":1,"all":2000,"left":2000,"since":1,"computed":1,"tiles":1}`))
+			b.Progress(reported(r, uint32(r), fmt.Sprint("host", r/2), []byte(`{"epoch":1,"all":2000,"left":2000,"since":1,"computed":1,"tiles":1}`)))
 		}
 		b.Event(roster.Event{Rank: 1, What: "rank 1 was killed", Action: "another takes its place"})
 		status := b.Snapshot()
@@ -115,7 +115,7 @@ func TestSnapshotNames(t *testing.T) {
 	}
 	p := NewPipe(io.NopCloser(bytes.NewReader(append(b, '\n'))))
 	statuses, err := p.Look(t.Context(), "")
-	if err != nil || len(statuses) != 2 || statuses[0].ID != "job0" || statuses[0].Ranks[1].Part().Tiles != 1 || statuses[0].Last.What != "rank 1 was killed" {
+	if err != nil || len(statuses) != 2 || statuses[0].ID != "job0" || statuses[0].Ranks[1].Part.Tiles != 1 || statuses[0].Last.What != "rank 1 was killed" {
 		t.Errorf("%+v, %v", statuses, err)
 	}
 	if _, err := p.Look(t.Context(), ""); !errors.Is(err, io.EOF) {

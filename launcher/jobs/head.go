@@ -305,15 +305,15 @@ func (h *Head) checkHolder(ctx context.Context, refusal error) error {
 	return err
 }
 
-// Insist reports whether this process holds the lease. Unlike IsReplaced, it waits while the disk hangs.
-func (h *Head) Insist() bool {
+// Insist returns lease.ErrLost unless this process holds the lease. Unlike IsReplaced, it waits while the disk hangs.
+func (h *Head) Insist() error {
 	for !h.IsReplaced() {
 		if h == nil || h.lease.IsFresh() || !h.hangs.Load() {
-			return true
+			return nil
 		}
 		_ = h.lease.Confirm() // IsReplaced judges the answer
 	}
-	return false
+	return lease.ErrLost
 }
 
 // AwaitStore waits while the store of the lease fails, if a standby may be taking over meanwhile.

@@ -19,7 +19,7 @@ func TestHeadWithAStaleLeaseFindsOutThatItWasReplaced(t *testing.T) {
 			old, _ := suspended(t, c)
 			pass(time.Minute)
 			expect(t, "replaced without a rival", old.IsReplaced(), false)
-			expect(t, "insists without a rival", old.Insist(), true)
+			expect(t, "insists without a rival", old.Insist() == nil, true)
 
 			next := become(t, candidate(p, "next").Seize)
 			if finished {
@@ -27,7 +27,7 @@ func TestHeadWithAStaleLeaseFindsOutThatItWasReplaced(t *testing.T) {
 			}
 			expect(t, "replaced", old.IsReplaced(), true)
 			expect(t, "calls of Lost", losses, 1)
-			expect(t, "insists", old.Insist(), false)
+			expect(t, "insists", old.Insist() == nil, false)
 			expect(t, "the successor has left", next.IsReplaced(), finished)
 		})
 	}
@@ -47,7 +47,7 @@ func TestNilHeadHasNoRivals(t *testing.T) {
 	var h *Head
 	h.SetJob(jobID)
 	expect(t, "replaced", h.IsReplaced(), false)
-	expect(t, "insists", h.Insist(), true)
+	expect(t, "insists", h.Insist() == nil, true)
 }
 
 func TestHeadThatCannotRenewItsLease(t *testing.T) {
@@ -70,7 +70,7 @@ func TestHeadThatCannotRenewItsLease(t *testing.T) {
 			pass(time.Minute)
 			yields := c.yieldsOnDisk && p.Store.Remote == nil
 			expect(t, "replaced", h.IsReplaced(), yields)
-			expect(t, "insists", h.Insist(), !yields)
+			expect(t, "insists", h.Insist() == nil, !yields)
 			leave(h, nil)
 			expect(t, "the lease stays", hasLease(t, h.Candidate), false)
 		})
@@ -121,7 +121,7 @@ func TestInsistWaitsForTheAnswerOfAHangingDisk(t *testing.T) {
 					expectError(t, "removal", os.RemoveAll(h.address()), nil)
 				}
 			})
-			expect(t, "insists", h.Insist(), !removed)
+			expect(t, "insists", h.Insist() == nil, !removed)
 		})
 	}
 }

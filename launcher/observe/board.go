@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"halorun/internal/rankstats"
 	"halorun/launcher/roster"
 )
 
@@ -70,8 +71,17 @@ type Rank struct {
 	Member uint32    `json:"member"`
 	Host   string    `json:"host"`
 	Heard  time.Time `json:"heard"` // time of the report
-	// Result is the ranks.Result or folder.Result that the rank would have if it ended now.
+	// Result is the ranks.Result that the rank would have if it ended now. Part is from it.
 	Result json.RawMessage `json:"result"`
+	Part   rankstats.Part  `json:"-"`
+}
+
+// UnmarshalJSON also fills Part, for those who watch the job from another process.
+func (r *Rank) UnmarshalJSON(b []byte) error {
+	type fields Rank
+	err := json.Unmarshal(b, (*fields)(r))
+	_ = json.Unmarshal(r.Result, &r.Part) // a rank that failed early has no result
+	return err
 }
 
 // Images counts the images of a batch.
@@ -188,18 +198,19 @@ func (b *Board) Resize(ranks int) {
 	b.status.Size = ranks
 }
 
-// Progress stores a rank's report. Late reports of replaced members are ignored.
-func (b *Board) Progress(rank int, member uint32, host string, result []byte) {
+// Progress stores a rank's report, and sets its time. Late reports of replaced members are ignored.
+func (b *Board) Progress(r Rank) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	before, ok := b.ranks[rank]
-	if ok && before.Member > member {
+	before, ok := b.ranks[r.Rank]
+	if ok && before.Member > r.Member {
 		return
 	}
-	if ok && before.Member != member {
+	if ok && before.Member != r.Member {
 		b.lost[before.Member] = before
 	}
-	b.ranks[rank] = Rank{rank, member, host, time.Now(), slices.Clone(result)}
+	r.Heard = time.Now()
+	b.ranks[r.Rank] = r
 }
 
 // Commit records that the job begins to put OUTPUT in place.

@@ -1,6 +1,7 @@
 package observe_test
 
 import (
+	"encoding/json"
 	"log/slog"
 	"slices"
 	"testing"
@@ -53,10 +54,10 @@ func TestSnapshot(t *testing.T) {
 	if s := b.Snapshot(); s.State != observe.Running {
 		t.Errorf("%+v", s)
 	}
-	b.Progress(1, 1, "h1", []byte(`{"rows":5}`))
-	b.Progress(0, 0, "h1", []byte(`{"rows":1}`))
-	b.Progress(1, 2, "h2", []byte(`{"rows":6}`))
-	b.Progress(1, 1, "h1", []byte(`{"rows":7}`))
+	b.Progress(reported(1, 1, "h1", []byte(`{"rows":5}`)))
+	b.Progress(reported(0, 0, "h1", []byte(`{"rows":1}`)))
+	b.Progress(reported(1, 2, "h2", []byte(`{"rows":6}`)))
+	b.Progress(reported(1, 1, "h1", []byte(`{"rows":7}`)))
 	s := b.Snapshot()
 	if s.State != observe.Running || len(s.Ranks) != 2 || s.Ranks[1].Member != 2 || string(s.Ranks[1].Result) != `{"rows":6}` {
 		t.Errorf("%+v", s)
@@ -75,4 +76,11 @@ func TestSnapshot(t *testing.T) {
 	if s := b.Snapshot(); s.State != observe.Failed || s.End.ExitStatus != 3 {
 		t.Errorf("%+v", s)
 	}
+}
+
+// reported returns the report of a rank that has sent result.
+func reported(rank int, member uint32, host string, result []byte) observe.Rank {
+	r := observe.Rank{Rank: rank, Member: member, Host: host, Result: result}
+	_ = json.Unmarshal(result, &r.Part) // the test sees what is missing
+	return r
 }

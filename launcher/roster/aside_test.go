@@ -72,7 +72,7 @@ func TestBrokenGPUs(t *testing.T) {
 
 // A host on which a rank keeps dying makes way for a spare. Work that ends its rank anywhere still ends the job.
 func TestCrashLoop(t *testing.T) {
-	w := newCluster(Config{MaxRestarts: 3, RestartsInRow: true, Measure: func([]byte, [][]byte) (float64, bool) { return 0, false }}, 1, 1, 1, 1, -1)
+	w := newCluster(Config{Policy: Policy{MaxRestarts: 3, RestartsInRow: true}, Judges: Judges{Measure: func([]byte, [][]byte) (float64, bool) { return 0, false }}}, 1, 1, 1, 1, -1)
 	kill := func(host, times int) {
 		for ; times > 0 && w.end == nil; times-- {
 			w.agents[host].kill(func(uint32) bool { return true })
@@ -92,7 +92,7 @@ func TestCrashLoop(t *testing.T) {
 
 // A replacement does not get the GPU of a rank that was set aside.
 func TestSlotStaysEmpty(t *testing.T) {
-	w := newCluster(Config{MaxRestarts: 1}, 3)
+	w := newCluster(Config{Policy: Policy{MaxRestarts: 1}}, 3)
 	w.step(Blame{Member: 1})
 	w.step(Blame{Member: 1})
 	w.settle(false)
@@ -117,7 +117,7 @@ func TestRetryPrefersHealthyHost(t *testing.T) {
 
 func TestKeepSlots(t *testing.T) {
 	for keep, want := range map[bool][]int{false: {1, 0, 4, 1}, true: {1, 0, 2, 1}} {
-		w := newCluster(Config{MaxRestarts: 1, KeepSlots: keep}, 1, 3, 2, -1)
+		w := newCluster(Config{Policy: Policy{MaxRestarts: 1, KeepSlots: keep}}, 1, 3, 2, -1)
 		w.step(Disconnected{Host: 1, Cause: Silent})
 		if got := w.loads(); !slices.Equal(got, want) {
 			t.Errorf("KeepSlots %v: ranks %v, want %v", keep, got, want)
@@ -126,7 +126,7 @@ func TestKeepSlots(t *testing.T) {
 }
 
 func TestCutOffHostIsReplaced(t *testing.T) {
-	w := newCluster(Config{MaxRestarts: 1}, 1, 2, -2)
+	w := newCluster(Config{Policy: Policy{MaxRestarts: 1}}, 1, 2, -2)
 	w.step(Received{1, &control.Finished{Member: 1, Epoch: 1, Status: 1, CutOff: true}})
 	if got := w.loads(); !slices.Equal(got, []int{1, 0, 2}) || w.end != nil {
 		t.Errorf("ranks %v; %+v", got, w.end)
@@ -136,7 +136,7 @@ func TestCutOffHostIsReplaced(t *testing.T) {
 // A host that loses sight of INPUT gets new ranks, as long as restarts are left. The head has nobody to ask.
 func TestUnseenInput(t *testing.T) {
 	for _, hosts := range [][]int{{1, 1}, {1, 2, 0}} {
-		w := newCluster(Config{MaxRestarts: 1}, 1, 2, 1)
+		w := newCluster(Config{Policy: Policy{MaxRestarts: 1}}, 1, 2, 1)
 		for _, h := range hosts {
 			if got := w.loads(); w.end != nil || !slices.Equal(got, []int{1, 2, 1}) {
 				t.Fatalf("%v: ranks %v; %+v", hosts, got, w.end)
@@ -184,7 +184,7 @@ func TestRestartsInRow(t *testing.T) {
 		}
 		script = append(script, step{0, &control.Attached{Member: 6}}, step{0, &control.Finished{Member: 6, Epoch: 7}}, step{0, &control.Exited{Member: 6}})
 		progress := func(_ []byte, all [][]byte) (float64, bool) { return float64(all[0][0]), c.worked }
-		if err := play(Config{MaxRestarts: 2, RestartsInRow: true, Measure: progress}, 1, script).end.Err; (err != nil) != c.fails {
+		if err := play(Config{Policy: Policy{MaxRestarts: 2, RestartsInRow: true}, Judges: Judges{Measure: progress}}, 1, script).end.Err; (err != nil) != c.fails {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

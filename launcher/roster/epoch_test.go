@@ -48,7 +48,7 @@ func TestEpochs(t *testing.T) {
 		},
 		"late messages of a lost member": {[]step{attached(0), attached(1), died(1), attached(2), done(1, 1), done(1, 2), {0, &control.Fence{Member: 1, Epoch: 2}}, done(0, 2), {time.Second, done(2, 2).m}, exited(0), exited(2)}, 2, [2]int{0, 1}, false},
 	} {
-		p := play(Config{MaxRestarts: 3}, 2, c.script)
+		p := play(Config{Policy: Policy{MaxRestarts: 3}}, 2, c.script)
 		starts, gone := sentOf[*control.Start](p), len(sentOf[*control.Gone](p))
 		if (p.end.Err != nil) != c.failed || p.released == c.failed || len(starts) != c.epochs || gone != c.epochs-1 {
 			t.Fatalf("%s: %v after %d epochs and %d Gones; want %d epochs", name, p.end.Err, len(starts), gone, c.epochs)
@@ -75,7 +75,7 @@ func TestRestartWindow(t *testing.T) {
 			script = append(script, step{0, &control.Attached{Member: id}}, step{40 * time.Minute, &control.Exited{Member: id, Signal: 9}})
 		}
 		script = append(script, step{0, &control.Attached{Member: 6}}, step{0, &control.Finished{Member: 6, Epoch: 7}}, step{0, &control.Exited{Member: 6}})
-		if err := play(Config{MaxRestarts: 2, RestartWindow: c.window}, 1, script).end.Err; (err != nil) != c.fails {
+		if err := play(Config{Policy: Policy{MaxRestarts: 2, RestartWindow: c.window}}, 1, script).end.Err; (err != nil) != c.fails {
 			t.Errorf("window %v: %v", c.window, err)
 		}
 	}

@@ -278,7 +278,7 @@ func (w *world) fail(a *fakeAgent, member uint32, cutOff bool) {
 }
 
 func randomConfig(rng *rand.Rand) Config {
-	c := Config{MaxRestarts: []int{0, 1, 99, 99, 99, 99}[rng.IntN(6)], Shrink: rng.IntN(4) == 0, KeepSlots: rng.IntN(2) == 0, StartTimeout: time.Minute}
+	c := Config{Policy: Policy{MaxRestarts: []int{0, 1, 99, 99, 99, 99}[rng.IntN(6)], Shrink: rng.IntN(4) == 0, KeepSlots: rng.IntN(2) == 0, StartTimeout: time.Minute}}
 	c.FixedSize = !c.Shrink && rng.IntN(4) == 0
 	if rng.IntN(2) == 0 {
 		c.RestartsInRow = true
@@ -363,7 +363,7 @@ func TestHeadIsRelieved(t *testing.T) {
 		for _, loss := range []Input{Disconnected{Host: 1, Cause: Silent}, Received{1, &control.Interruption{}}} {
 			for _, inputs := range [][]Input{{loss, joins}, {joins, loss}} {
 				hosts := []Host{{Host: entry(0, slots[0]), Machine: "0"}, {Host: entry(1, slots[1]), Machine: "1"}}
-				w := newWorld(Config{Hosts: hosts, Placement: placement, MaxRestarts: 1}, rand.New(rand.NewPCG(1, 1)))
+				w := newWorld(Config{Hosts: hosts, Placement: placement, Policy: Policy{MaxRestarts: 1}}, rand.New(rand.NewPCG(1, 1)))
 				for _, in := range inputs {
 					w.settle(false)
 					if in == joins {

@@ -12,7 +12,7 @@ import (
 func TestHeadWithoutSlotsWaits(t *testing.T) {
 	for _, keep := range []bool{false, true} {
 		for down, onHead := range map[time.Duration]bool{8 * time.Second: false, time.Minute: false, 70 * time.Second: true} {
-			w := newCluster(recalling(Config{KeepSlots: keep, OutageWait: time.Minute}), 0, 3, 1)
+			w := newCluster(recalling(Config{Policy: Policy{KeepSlots: keep, OutageWait: time.Minute}}), 0, 3, 1)
 			w.config.MaxRestarts = 3
 			want := w.loads()
 			w.step(Disconnected{Host: 1, Cause: Silent})
@@ -35,7 +35,7 @@ func TestHeadWithoutSlotsWaits(t *testing.T) {
 }
 
 func TestHeadThatCannotTakeOver(t *testing.T) {
-	w := newCluster(recalling(Config{KeepSlots: true, OutageWait: time.Minute}), 0, 1)
+	w := newCluster(recalling(Config{Policy: Policy{KeepSlots: true, OutageWait: time.Minute}}), 0, 1)
 	w.step(Disconnected{Host: 1, Cause: Silent})
 	w.pass(2*time.Minute, true)
 	w.step(Received{0, &control.Finished{Member: w.seats.all[0].Member, Epoch: w.start.Epoch, Status: control.StatusStart, UserCode: true}})
@@ -46,7 +46,7 @@ func TestHeadThatCannotTakeOver(t *testing.T) {
 
 func TestSkippedHostJoins(t *testing.T) {
 	hosts := []Host{{Host: entry(0, 1), Machine: "0"}, {Host: entry(1, 4), Failed: true}}
-	w := newWorld(recalling(Config{Hosts: hosts, Placement: []int{0, 1, 1, 1}, SkipUnreachable: true}), rand.New(rand.NewPCG(1, 1)))
+	w := newWorld(recalling(Config{Hosts: hosts, Placement: []int{0, 1, 1, 1}, Policy: Policy{SkipUnreachable: true}}), rand.New(rand.NewPCG(1, 1)))
 	w.pass(time.Minute, true)
 	w.pass(lastRecall, false)
 	if got := w.loads(); !slices.Equal(got, []int{1, 3}) {

@@ -39,7 +39,7 @@ func (w *world) pass(d time.Duration, down bool) (tried []time.Time) {
 func TestOutageOfHead(t *testing.T) {
 	slots := append(slices.Repeat([]int{2}, 30), -2)
 	for _, keep := range []bool{false, true} {
-		w := newCluster(recalling(Config{KeepSlots: keep}), slots...)
+		w := newCluster(recalling(Config{Policy: Policy{KeepSlots: keep}}), slots...)
 		want := w.loads()
 		for h := 1; h < len(slots); h++ {
 			w.step(Disconnected{Host: h, Cause: Silent})
@@ -101,7 +101,7 @@ func TestHostsThatStayOut(t *testing.T) {
 		"evicted":                {do: func(w *world) { w.step(Received{1, &control.Interruption{}}); w.step(lost) }},
 		"set aside":              {do: func(w *world) { w.step(Blame{Member: 1}); w.step(Blame{Member: 1}) }},
 		"its scratch disk":       {do: func(w *world) { w.step(Received{1, &control.Finished{Member: 1, Epoch: 1, Status: 1, Scratch: true}}) }},
-		"shrink":                 {Config{Shrink: true}, func(w *world) { w.step(lost) }},
+		"shrink":                 {Config{Policy: Policy{Shrink: true}}, func(w *world) { w.step(lost) }},
 		"removed during an attempt": {do: func(w *world) {
 			w.step(lost)
 			w.pass(0, true)
@@ -120,7 +120,7 @@ func TestHostsThatStayOut(t *testing.T) {
 
 // Scratch disks that are too small everywhere end the job with their own error.
 func TestAllScratchDisksAreFull(t *testing.T) {
-	w := newCluster(Config{MaxRestarts: 3}, 0, 1, 1, 1, 1, 1, 1)
+	w := newCluster(Config{Policy: Policy{MaxRestarts: 3}}, 0, 1, 1, 1, 1, 1, 1)
 	for h := 1; w.end == nil; h++ {
 		w.step(Received{h, &control.Finished{Member: w.agents[h].ranks[0], Epoch: w.start.Epoch, Status: 1, Scratch: true}})
 		w.settle(false)

@@ -15,31 +15,41 @@ type Config struct {
 	Hosts     []Host
 	Head      int   // this machine
 	Placement []int // the host of each rank
-
-	SkipUnreachable bool // the job goes on without hosts that do not start
-
-	Threads       int           // of each rank
-	MaxRestarts   int           // how often a rank may be replaced
-	RestartWindow time.Duration // only restarts within this time count; 0: all
-	RestartsInRow bool          // only restarts without progress between them count
-	// Measure returns how much of the job is done, and whether a lost member has finished any work.
-	Measure      func(lost []byte, all [][]byte) (done float64, worked bool)
-	Shrink       bool          // continue without lost ranks instead of replacing them
-	KeepSlots    bool          // continue without lost ranks that find no free slot
-	FixedSize    bool          // replace lost ranks however crowded the hosts are, and add none when a lost host returns
-	StartTimeout time.Duration // how long to wait while no rank starts or attaches
-	Heartbeat    time.Duration // how long a host may be silent
-	// OutageWait is how long a job that has lost all hosts waits for one, before a head without
-	// slots takes over. If it is negative, that wait is over, and the head also takes over at the start.
-	OutageWait time.Duration
-	// Excused reports whether the loss of a member does not count against MaxRestarts.
-	Excused func(member uint32) bool
-
-	// Traffic counts the bytes that the launcher's caller has exchanged with a member. It may be nil.
-	Traffic func(member uint32) comm.Stats
+	Threads   int   // of each rank
+	Policy
+	Judges
 
 	// Recalls reports whether a lost host can be reached again. It may be nil.
 	Recalls func(hostfiles.Host) bool
+}
+
+// Policy says when a rank or a host counts as lost, and how the job recovers.
+type Policy struct {
+	// StartTimeout is how long the job waits for ranks while none of them starts or attaches. Each rank adds 20 ms.
+	StartTimeout    time.Duration
+	SkipUnreachable bool          // continue without hosts that cannot be reached
+	Heartbeat       time.Duration // how long a running host or rank may be silent
+	MaxRestarts     int           // how often a rank may be replaced; 0: any loss ends the job
+	RestartWindow   time.Duration // only restarts within this time count; 0: all
+	RestartsInRow   bool          // only restarts without progress between them count; see Judges.Measure
+	Shrink          bool          // continue without lost ranks instead of replacing them
+	KeepSlots       bool          // continue without lost ranks that find no free slot
+	FixedSize       bool          // replace lost ranks however crowded the hosts are, and add none when a lost host returns
+	// OutageWait is how long a job that has lost all hosts waits for one, before a head without
+	// slots takes over. If it is negative, that wait is over, and the head also takes over at the start.
+	OutageWait time.Duration
+}
+
+// Judges tell the roster what only the launcher's caller knows of the work. Each may be nil.
+type Judges struct {
+	// Measure gets the latest results of a lost member and of all members. It returns how much of the job is
+	// done, in any unit, and whether the lost member has finished any work.
+	Measure func(lost []byte, all [][]byte) (done float64, worked bool)
+	// Excused reports whether the loss of a member does not count against MaxRestarts, because the
+	// work it did is to blame and will not be tried again. Several goroutines may call it, repeatedly.
+	Excused func(member uint32) bool
+	// Traffic counts the bytes that the caller has exchanged with a member.
+	Traffic func(member uint32) comm.Stats
 }
 
 // Host is a host at the start. A head without Slots gets ranks only if no other host is left.

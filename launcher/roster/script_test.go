@@ -194,7 +194,7 @@ func (s *script) run(command string, args []string) {
 }
 
 func (s *script) begin(settings []string) {
-	c := Config{MaxRestarts: 3, Heartbeat: 10 * time.Second, StartTimeout: time.Hour}
+	c := Config{Policy: Policy{MaxRestarts: 3, Heartbeat: 10 * time.Second, StartTimeout: time.Hour}}
 	var with struct{ Recall, Excuses, Server, Loads bool }
 	var once []string
 	for _, setting := range settings {

@@ -42,7 +42,7 @@ func TestStalls(t *testing.T) {
 
 // A file that no host can read ends the job with its own error.
 func TestFileFailsOnAllHosts(t *testing.T) {
-	w := newCluster(Config{MaxRestarts: 3}, 0, 1, 1, 1, 1, 1, 1)
+	w := newCluster(Config{Policy: Policy{MaxRestarts: 3}}, 0, 1, 1, 1, 1, 1, 1)
 	for h := 1; w.end == nil; h++ {
 		w.step(Received{h, &control.Finished{Member: w.agents[h].ranks[0], Epoch: w.start.Epoch, Status: control.StatusInput, Disk: true}})
 		w.settle(false)

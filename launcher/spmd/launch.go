@@ -71,10 +71,8 @@ func (p *process) launch() int {
 func (p *process) configure(k *scheduler.Cluster) (c launcher.Config, err error) {
 	p.say(p.ignoredFlag())
 	dir, _ := platform.Abs(".") // without it, ranks stay in their agent's folder
-	c = launcher.Config{
-		AgentArgs: []string{agentArgument}, RankArgs: os.Args[1:], Version: version.Build(), Threads: 1,
-		SSH: strings.Fields(*sshFlag), Heartbeat: p.Network.Heartbeat, LaunchTimeout: p.LaunchTimeout, StartTimeout: startTime,
-	}
+	c = launcher.Config{AgentArgs: []string{agentArgument}, RankArgs: os.Args[1:], Version: version.Build(), Threads: 1}
+	c.SSH, c.Heartbeat, c.LaunchTimeout, c.StartTimeout = strings.Fields(*sshFlag), p.Network.Heartbeat, p.LaunchTimeout, startTime
 	c.Spec, _ = json.Marshal(spec{[]byte(dir), p.Network}) // it has only plain fields
 
 	if err := c.UseNetwork(p.Network); err != nil {
@@ -89,7 +87,7 @@ func (p *process) configure(k *scheduler.Cluster) (c launcher.Config, err error)
 		if p.Ranks, err = k.Ranks(p.Ranks); err != nil {
 			return c, err
 		}
-		c.Hosts, c.Via, c.Name, c.Threads = k.Hosts, k.Via, k.Here, k.RankThreads
+		c.Hosts, c.Engine, c.Name, c.Threads = k.Hosts, k, k.Here, k.RankThreads
 	} else if p.Engine == "" {
 		p.say(unusedScheduler())
 	}

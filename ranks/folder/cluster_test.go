@@ -137,7 +137,7 @@ func (p *photos) begin(t testing.TB, s setup, out string, log *os.File, change f
 	a.job = folder.Job{
 		Output: out, Temp: filepath.Join(out, folder.TempName("12345678")),
 		Recipe:    recipe.Recipe{Read: raster.Options{Request: raster.Request{MaxPixels: 1 << 30}}, Ops: p.ops, Quality: 90},
-		Resources: machine.Resources{Threads: s.threads}, ImageMemory: folder.DefaultMemory, Large: s.large,
+		Resources: machine.Resources{Threads: s.threads}, ImageMemory: folder.DefaultMemory, Options: ranks.Options{Split: s.large},
 		Checkpoint: checkpoint.Options{Mode: checkpoint.Every, Every: time.Hour, Dir: log.Name() + "-ledger", Name: fmt.Sprint(time.Now().UnixNano()), Resume: true},
 	}
 	if change != nil {

@@ -88,7 +88,7 @@ const manyPlanes = 8
 // each rank fewer calls than one whole image has. It also holds for a stack of many planes, since
 // only large images have checkpoints of their parts.
 func (m *Member) gainsBySharing(w *work) bool {
-	if m.job.code == nil || m.job.Large != DefaultLarge {
+	if m.job.code == nil || m.job.Split != DefaultLarge {
 		return false
 	}
 	calls, ranks := math.MaxInt32, max(1, m.epochs.get().Ranks)

@@ -40,7 +40,7 @@
 //
 // # Large images
 //
-// The header of an image shows whether it is large: it has more than Job.Large pixels, or it needs
+// The header of an image shows whether it is large: it has more than Job.Split pixels, or it needs
 // more memory than Job.ImageMemory. A thread returns a large image to the Dispatcher, with the
 // description of a job for this image alone. The members of an epoch then connect in a world made
 // for this image, and compute it with the program of package ranks (largeworker.go, largerun.go).

@@ -23,6 +23,7 @@ import (
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/head"
 	"halorun/internal/storage/local"
+	"halorun/ranks"
 	"halorun/ranks/meter"
 )
 
@@ -66,8 +67,8 @@ func newThread(t *testing.T, job Job) *thread {
 	if job.ImageMemory == 0 {
 		job.ImageMemory = DefaultMemory
 	}
-	if job.Large == 0 {
-		job.Large = DefaultLarge
+	if job.Split == 0 {
+		job.Split = DefaultLarge
 	}
 	m := New(time.Now(), meter.Probe{})
 	m.job, m.memory, m.here = &job, semaphore.NewWeighted(job.ImageMemory), true
@@ -177,7 +178,7 @@ func TestLargeImageIsKnownByItsHeader(t *testing.T) {
 	dir := t.TempDir()
 	in := write(t, dir+"/a.pgm", fmt.Sprintf("P5 %d %[1]d 255\n", side)+strings.Repeat("x", side*side))
 	for _, large := range []int64{side*side - 1, side * side} {
-		from, th := &headFolder{own: t.TempDir(), heads: dir}, newThread(t, Job{Large: large})
+		from, th := &headFolder{own: t.TempDir(), heads: dir}, newThread(t, Job{Options: ranks.Options{Split: large}})
 		w := th.take(t, from, new(*in))[0]
 		must(t, th.open(t.Context(), w))
 		if isLarge := large < side*side; (w.large != nil) != isLarge || (from.received < side*side/2) != isLarge {

@@ -282,11 +282,11 @@ func (m *Member) plan(w *work, p *recipe.Image) (err error) {
 
 // isLarge reports whether an image has work for all ranks. For a video, its segments count.
 func (m *Member) isLarge(w *work) bool {
-	if bounds := w.image.Output.Segments(); bounds != nil && m.job.Large == DefaultLarge {
+	if bounds := w.image.Output.Segments(); bounds != nil && m.job.Split == DefaultLarge {
 		segments := len(bounds) - 1
 		return segments >= 3*m.epochs.get().Ranks*m.job.threads() || (w.Among > 0 && segments > w.Among)
 	}
-	return w.pixels()*int64(max(1, w.image.Input.Projected)) > m.job.Large
+	return w.pixels()*int64(max(1, w.image.Input.Projected)) > m.job.Split
 }
 
 // lacksEncoder reports whether the output is a video, and this host would not encode it as the head does.

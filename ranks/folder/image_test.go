@@ -16,6 +16,7 @@ import (
 	"halorun/internal/worker"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
+	"halorun/ranks"
 )
 
 // Each look at an image reports why it cannot be read.
@@ -61,7 +62,7 @@ func TestWhichImagesHaveOneRank(t *testing.T) {
 	}{
 		"small":    {func(*Job, *Entry) {}, true},
 		"missing":  {func(_ *Job, e *Entry) { e.In += "2" }, true},
-		"large":    {func(j *Job, _ *Entry) { j.Large = 1 }, false},
+		"large":    {func(j *Job, _ *Entry) { j.Split = 1 }, false},
 		"bad":      {func(_ *Job, e *Entry) { write(t, e.In, "no image") }, false},
 		"measured": {func(j *Job, _ *Entry) { j.Read.Scale = &raster.Scale{Auto: true} }, false},
 		"limited":  {func(j *Job, _ *Entry) { j.Memory = 1 << 30 }, false},
@@ -72,7 +73,7 @@ func TestWhichImagesHaveOneRank(t *testing.T) {
 		"reader":   {func(j *Job, e *Entry) { e.In, j.Read.Reader = e.In+"2", new(worker.Reader) }, false},
 		"object":   {func(_ *Job, e *Entry) { e.In = "s3://b/a.pgm" }, false},
 	} {
-		job, e := newThread(t, Job{Large: 2}).job, write(t, dir+"/a.pgm", "P5 2 1 255\nxy")
+		job, e := newThread(t, Job{Options: ranks.Options{Split: 2}}).job, write(t, dir+"/a.pgm", "P5 2 1 255\nxy")
 		c.change(job, e)
 		if job.HasOneRank(t.Context(), e) != c.want {
 			t.Errorf("%s: not %t", about, c.want)
@@ -231,7 +232,7 @@ func TestFewImagesAreShared(t *testing.T) {
 		{"exec:command=a,block=16", 1, 1 << 20, false}, {"exec:command=a,block=64", 1, DefaultLarge, false},
 		{"exec:command=a,block=whole", 1, 1, false}, {"invert", 1, DefaultLarge, false},
 	} {
-		job := Job{Workers: new(trialCode), Large: c.large}
+		job := Job{Workers: new(trialCode), Options: ranks.Options{Split: c.large}}
 		job.Ops = []string{c.op}
 		th, e := newThread(t, job), new(*in)
 		th.epochs.latest.Ranks, e.Among = 4, c.among

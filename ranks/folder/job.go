@@ -32,12 +32,10 @@ import (
 
 // Job describes a job on many images. The Dispatcher and all members have the same Job.
 type Job struct {
-	ID       string `json:"id,omitempty"` // the same in all attempts
-	Output   string `json:"output"`       // absolute path or address of the output folder
-	Temp     string `json:"temp"`         // folder for incomplete outputs, within Output; "" at an address
-	TileRows int    `json:"tile_rows"`    // for large images
-	Shrink   int    `json:"shrink"`
-	Fsync    bool   `json:"fsync"`
+	ID     string `json:"id,omitempty"` // the same in all attempts
+	Output string `json:"output"`       // absolute path or address of the output folder
+	Temp   string `json:"temp"`         // folder for incomplete outputs, within Output; "" at an address
+	ranks.Options
 
 	Store   anywhere.Store  `json:"-"` // this process's way to inputs and outputs
 	Workers compute.Workers `json:"-"` // of this process; nil without python and exec
@@ -56,7 +54,6 @@ type Job struct {
 	Outlines bool `json:"outlines,omitempty"`
 
 	machine.Resources       // a large image may use all of them
-	Large             int64 `json:"large"`        // pixels, of all planes, above which all ranks share an image
 	ImageMemory       int64 `json:"image_memory"` // bytes that all current images of a rank may use
 	// Transit is the number of bytes, beside ImageMemory, that a rank may hold on their way from and to stores.
 	Transit  int64 `json:"transit,omitempty"`
@@ -287,7 +284,7 @@ type Record struct {
 	Width   int         `json:"width,omitempty"` // of the input
 	Height  int         `json:"height,omitempty"`
 	Rank    int         `json:"rank,omitempty"`
-	Large   bool        `json:"large,omitempty"` // it exceeds Job.Large or Job.ImageMemory; the journal leaves it out
+	Large   bool        `json:"large,omitempty"` // it exceeds Job.Split or Job.ImageMemory; the journal leaves it out
 
 	Polygon raster.Polygon `json:"polygon,omitzero"` // as in Entry
 

@@ -31,11 +31,12 @@ func (m *Member) newLargeJob(w *work) (*largeJob, error) {
 	l.Record.Rank = m.rank()
 	l.Bytes, _ = out.Size()
 	l.Job = ranks.Job{
-		Recipe: q.Recipe, Findings: q.Findings, Resources: j.Resources, Caller: j.caller(w),
+		Recipe: q.Recipe, Findings: q.Findings, Resources: j.Resources, Options: j.Options, Caller: j.caller(w),
 		Input:  ranks.File{Path: w.In, Links: w.Links, With: w.With},
 		Output: ranks.File{Name: w.Out, Path: j.Output}, // FitMemory needs to know its store; the draft replaces Path
-		Table:  j.tableFile(), Outlines: j.Outlines, Large: j.Large, TileRows: j.TileRows, Fsync: j.durable(),
+		Table:  j.tableFile(), Outlines: j.Outlines,
 	}
+	l.Job.Fsync = j.durable()
 
 	if j.Memory == 0 { // the limit for the garbage collector
 		l.Job.Memory = max(j.ImageMemory+ranks.ProgramBytes, l.Job.MinMemory(w.image, size))

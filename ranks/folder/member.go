@@ -17,6 +17,7 @@ import (
 	"halorun/comm"
 	"halorun/internal/lru"
 	"halorun/internal/platform"
+	"halorun/internal/rankstats"
 	"halorun/internal/raster"
 	"halorun/internal/storage/head"
 	"halorun/kernels"
@@ -280,25 +281,10 @@ func (m *Member) fault(step string) error {
 // Close removes this member's incomplete outputs.
 func (m *Member) Close() { m.store.clear() }
 
-// Result is the result of a member's part. Fields that ranks.Result also has use the same names.
-type Result struct {
-	ranks.Report
-	ranks.Usage
-	Worked meter.Worked `json:"worked"`
-	Epoch  uint32       `json:"epoch"`    // latest epoch
-	Images int64        `json:"pictures"` // finished by this member
-
-	// Of the present large image:
-	Kept       int64  `json:"kept,omitempty"`
-	Checkpoint string `json:"checkpoint,omitempty"`
-
-	Orphans bool `json:"orphans,omitempty"` // as in ranks.Result
-}
-
 // Result returns the results so far. It may be called at any time.
-func (m *Member) Result() *Result {
-	r := &Result{Report: m.meter.report(), Usage: ranks.OwnUsage(), Epoch: m.epochs.get().Number, Images: m.meter.images.Load()}
-	r.Worked = m.meter.work.Latest()
+func (m *Member) Result() *ranks.Result {
+	r := &ranks.Result{Worked: m.meter.work.Latest()}
+	r.Report, r.Usage, r.Epoch, r.Images = m.meter.report(), ranks.OwnUsage(), m.epochs.get().Number, m.meter.images.Load()
 	if large := m.meter.shared(); large != nil {
 		r.Kept, r.Checkpoint = large.Kept, large.Checkpoint
 	}
@@ -335,8 +321,8 @@ type counters struct {
 	work         meter.Work
 
 	mu    sync.Mutex
-	large ranks.Report // of large images that are over
-	share *ranks.Rank  // has this member's tiles of the large image that is not over, or nil
+	large rankstats.Report // of large images that are over
+	share *ranks.Rank      // has this member's tiles of the large image that is not over, or nil
 }
 
 // traffic counts the bytes of a Link.
@@ -390,13 +376,13 @@ func (m *counters) worked() {
 // since adds the time since began to sum.
 func since(sum *atomic.Int64, began time.Time) { sum.Add(int64(time.Since(began))) }
 
-func (m *counters) report() ranks.Report {
+func (m *counters) report() rankstats.Report {
 	sec := func(n *atomic.Int64) float64 { return time.Duration(n.Load()).Seconds() }
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	r := ranks.Report{
+	r := rankstats.Report{
 		KernelPath: kernels.Path(), Transport: m.large.Transport, DecodedPixels: m.decoded.Load(), BytesSent: m.sent.Load(), BytesReceived: m.received.Load(),
-		Seconds: ranks.Seconds{
+		Seconds: rankstats.Seconds{
 			Start: sec(&m.started), Scatter: sec(&m.wait), Read: sec(&m.read), Compute: sec(&m.compute), Gather: sec(&m.gather), Write: sec(&m.write),
 		},
 	}
@@ -406,7 +392,7 @@ func (m *counters) report() ranks.Report {
 }
 
 // addShare adds the work on the present large image to a report. m.mu must be held.
-func (m *counters) addShare(to *ranks.Report) {
+func (m *counters) addShare(to *rankstats.Report) {
 	if m.share != nil {
 		r := m.share.Report()
 		r.Seconds.Start, to.Transport = 0, r.Transport

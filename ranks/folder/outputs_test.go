@@ -14,6 +14,7 @@ import (
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/remote/remotetest"
+	"halorun/ranks"
 	"halorun/ranks/checkpoint"
 )
 
@@ -108,9 +109,9 @@ func TestOrderOfACommit(t *testing.T) {
 		fails, want string
 	}{
 		{Job{}, "", "close commit"},
-		{Job{Fsync: true}, "", "sync close commit-durably"},
+		{Job{Options: ranks.Options{Fsync: true}}, "", "sync close commit-durably"},
 		{Job{Checkpoint: checkpoint.Options{Mode: checkpoint.All}}, "", "sync close commit-durably"},
-		{Job{Fsync: true}, "sync", "sync close"},
+		{Job{Options: ranks.Options{Fsync: true}}, "sync", "sync close"},
 		{Job{}, "close", "close"},
 		{Job{}, "commit", "close commit"},
 		{Job{Output: server.Address("out"), Store: store}, "commit", "close commit"},

@@ -19,7 +19,8 @@ import (
 func (th *thread) peek(ctx context.Context, w *work) bool {
 	// Do not peek at an image that one thread will compute anyway, or whose file is so small that
 	// the image is unlikely to be large.
-	if th.job.Features || th.job.callsWhole() && w.Size < th.job.ImageMemory || w.Size < max(minPeek, min(th.job.Large/16, th.job.ImageMemory)) {
+	j := th.job
+	if j.Features || (j.callsWhole() && w.Size < j.ImageMemory) || w.Size < max(minPeek, min(j.Split/16, j.ImageMemory)) {
 		return false
 	}
 	open := func() *pagedFile {
@@ -43,7 +44,7 @@ func (th *thread) peek(ctx context.Context, w *work) bool {
 const minPeek = 1 << 20
 
 // looksLarge checks only the number of pixels, which takes fewer requests than inspect.
-func (th *thread) looksLarge(w *work) bool { return peekPixels(w.file, th.reading(w)) > th.job.Large }
+func (th *thread) looksLarge(w *work) bool { return peekPixels(w.file, th.reading(w)) > th.job.Split }
 
 // HasOneRank reports whether a local header shows at little cost that ranks gain nothing by sharing an image.
 func (j *Job) HasOneRank(ctx context.Context, e *Entry) bool {
@@ -58,7 +59,7 @@ func (j *Job) HasOneRank(ctx context.Context, e *Entry) bool {
 	}
 	defer f.Close()
 	pixels := peekPixels(f, o)
-	return pixels > 0 && pixels <= j.Large
+	return pixels > 0 && pixels <= j.Split
 }
 
 // peekPixels returns the pixels of all planes, or 0 if the header alone does not tell.

@@ -124,13 +124,13 @@ func (c *cluster) runCandidate(ctx context.Context, n int) {
 	election := job.Election{
 		Request: &r,
 		StandBy: func(string) (func(job, host string), func()) { return func(string, string) {}, func() {} },
-		Attempt: func(ctx context.Context) (*job.Report, error) {
+		Attempt: func(ctx context.Context, role job.Role) (*job.Report, error) {
 			c.note("%s is the head", p.host.name)
 			c.mu.Lock()
 			t.attempts, c.leader = t.attempts+1, t
 			c.mu.Unlock()
 			r.Launch.Fleet = launcher.NewFleet()
-			return job.Run(ctx, r)
+			return role.Run(ctx, r)
 		},
 	}
 	outcome, err := election.Run(ctx)

@@ -35,6 +35,7 @@ import (
 	"halorun/launcher/signals"
 	"halorun/launcher/spmd"
 	"halorun/launcher/spmd/program"
+	"halorun/ranks"
 	"halorun/ranks/meter"
 	"halorun/ranks/sink"
 )
@@ -109,11 +110,11 @@ func writeInputs() error {
 }
 
 // config returns what the flags of a command would give.
-func (p *proc) config() (launcher.Config, client.Network) {
-	c := launcher.Config{
-		System: p, Fleet: p.fleet, Name: p.host.name, Heartbeat: p.Heartbeat, Fanout: p.Fanout, Shrink: p.Shrink,
+func (p *proc) config() (launcher.Setup, client.Network) {
+	c := launcher.Setup{
+		System: p, Fleet: p.fleet, Name: p.host.name, Fanout: p.Fanout,
 		Executable: "simulated-halorun", RemotePath: "simulated-halorun", SSH: []string{"simulated-ssh"},
-		MaxRestarts: 3, RestartsInRow: true, SkipUnreachable: p.Skip,
+		Policy: roster.Policy{Heartbeat: p.Heartbeat, Shrink: p.Shrink, MaxRestarts: 3, RestartsInRow: true, SkipUnreachable: p.Skip},
 	}
 	for n := range p.Hosts {
 		switch {
@@ -156,13 +157,12 @@ func (l logger) Handle(_ context.Context, r slog.Record) error {
 func convert(from, to string, ops ...string) kind {
 	request := func(p *proc, out string) job.Request {
 		r := job.Request{
-			Input: input(from), Output: filepath.Join(out, to), TileRows: 8, Split: 10_000,
+			Input: input(from), Output: filepath.Join(out, to), Options: ranks.Options{TileRows: 8, Split: 10_000},
 			Checkpoint: job.Checkpoint{Mode: p.Checkpoint, Every: 5 * p.Pace, Root: p.jobsRoot(), Shared: p.SharedDisk, Resume: p.Resume},
-			Events:     p.event, Log: slog.New(logger{take: func(text string) { p.note("%s", text) }}),
-			Lines: func(rank int, host, _, line, _ string) error {
+			Hooks: job.Hooks{Events: p.event, Lines: func(rank int, host, _, line, _ string) error {
 				p.note("rank %d on %s prints: %s", rank, host, line)
 				return nil
-			},
+			}}, Log: slog.New(logger{take: func(text string) { p.note("%s", text) }}),
 		}
 		r.Ops = ops
 		r.Overwrite = true // a snapshot lacks the attribute that marks a file as a result
@@ -242,7 +242,7 @@ func imageRank(p *proc, self *client.Rank) error {
 func serve(p *proc, out string) error {
 	c := pool.Config{Dir: out, Temp: filepath.Join(out, ".temp")}
 	c.Log = slog.New(logger{take: func(text string) { p.event(roster.Event{Kind: "log", What: text}) }})
-	c.Launch, c.Network = p.config()
+	c.Launch.Setup, c.Network = p.config()
 	c.Launch.RestartWindow = time.Hour
 	ranks, err := pool.Start(p.job, c)
 	if err != nil {
@@ -272,7 +272,8 @@ func serve(p *proc, out string) error {
 }
 
 func launchProgram(p *proc, _ string) error {
-	c, _ := p.config()
+	var c launcher.Config
+	c.Setup, _ = p.config()
 	c.Size, c.Version, c.Events = len(c.Placement), version.Build(), p.event
 	c.Notices = func(text notice.Text) { p.note("%s", text) }
 	return program.Launch(p.job, c)

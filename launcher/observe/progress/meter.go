@@ -3,6 +3,7 @@ package progress
 import (
 	"time"
 
+	"halorun/internal/rankstats"
 	"halorun/launcher/observe"
 )
 
@@ -28,7 +29,7 @@ type Standing struct {
 // Rank is the state of a rank.
 type Rank struct {
 	*observe.Rank
-	observe.Part
+	rankstats.Part
 	// time since the last report; stops when the job begins to put OUTPUT in place
 	Silent time.Duration
 	Gone   bool // the other ranks continue in a later epoch without this one
@@ -89,7 +90,7 @@ type moment struct {
 // detail holds the counters of all members at one time.
 type detail struct {
 	at time.Time
-	of map[uint32]observe.Part
+	of map[uint32]rankstats.Part
 }
 
 // Take returns the progress. Call it with successive snapshots of one job.
@@ -112,7 +113,7 @@ func (m *Meter) Take(s *observe.Status) Standing {
 				st.Fraction = (now.images + float64(p.Resumed)) / all
 			}
 		}
-	} else if rows, done, epoch, ok := observe.RowsOf(partsOf(st.Ranks, s.Lost)); ok {
+	} else if rows, done, epoch, ok := rankstats.RowsOf(partsOf(st.Ranks, s.Lost)); ok {
 		all, now.rows = rows, done
 		st.Fraction = done / rows
 		planned := m.epoch > 0 && s.Last != nil && s.Last.Planned()
@@ -151,7 +152,7 @@ func ranksOf(s *observe.Status) []Rank {
 		until = *s.Committing
 	}
 	for i := range s.Ranks {
-		r := Rank{Rank: &s.Ranks[i], Part: s.Ranks[i].Part()}
+		r := Rank{Rank: &s.Ranks[i], Part: s.Ranks[i].Part}
 		r.Silent = max(0, until.Sub(r.Heard))
 		latest = max(latest, r.Epoch)
 		all = append(all, r)
@@ -163,13 +164,13 @@ func ranksOf(s *observe.Status) []Rank {
 }
 
 // partsOf returns the results of present and former ranks.
-func partsOf(ranks []Rank, former []observe.Rank) []observe.Part {
-	parts := make([]observe.Part, 0, len(ranks)+len(former))
+func partsOf(ranks []Rank, former []observe.Rank) []rankstats.Part {
+	parts := make([]rankstats.Part, 0, len(ranks)+len(former))
 	for _, r := range ranks {
 		parts = append(parts, r.Part)
 	}
 	for i := range former {
-		parts = append(parts, former[i].Part())
+		parts = append(parts, former[i].Part)
 	}
 	return parts
 }
@@ -185,12 +186,9 @@ func unwritten(s *observe.Status, ranks []Rank, all float64) float64 {
 		for _, tiles := range r.Taken {
 			gathered += tiles * r.TileRows
 		}
-		for step, seconds := range r.Seconds {
-			if step != "gather" { // mostly waiting
-				busy += seconds
-			}
-		}
-		writing += r.Seconds["write"]
+		s := r.Seconds // without Gather, which is mostly waiting
+		busy += s.Start + s.Read + s.Scatter + s.Halo + s.Compute + s.Checkpoint + s.Write
+		writing += s.Write
 	}
 	if gathered == 0 || computed <= gathered || busy == 0 || s.Image.Height == 0 {
 		return 0
@@ -271,7 +269,7 @@ func (m *Meter) rate(st *Standing, now moment, all, unwritten float64) {
 // share sets the speeds of ranks and hosts.
 func (m *Meter) share(st *Standing, s *observe.Status, all float64) {
 	if n := len(m.details); n == 0 || s.Time.Sub(m.details[n-1].at) >= spacing {
-		d := detail{s.Time, make(map[uint32]observe.Part, len(st.Ranks))}
+		d := detail{s.Time, make(map[uint32]rankstats.Part, len(st.Ranks))}
 		for _, r := range st.Ranks {
 			d.of[r.Member] = r.Part
 		}

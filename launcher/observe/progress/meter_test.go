@@ -10,13 +10,14 @@ import (
 
 	"pgregory.net/rapid"
 
+	"halorun/internal/rankstats"
 	"halorun/internal/readable"
 	"halorun/launcher/observe"
 )
 
 // report is a rank's report on a single image.
 func report(epoch uint32, all, left, since int64) []byte {
-	b, err := json.Marshal(observe.Part{Epoch: epoch, All: all, Left: left, Since: since, Computed: since})
+	b, err := json.Marshal(rankstats.Part{Epoch: epoch, All: all, Left: left, Since: since, Computed: since})
 	if err != nil {
 		panic(err)
 	}
@@ -85,7 +86,7 @@ func TestMonotone(t *testing.T) {
 				since[i] += rapid.Int64Range(0, left-done).Draw(rt, "rows")
 			}
 			i := rapid.IntRange(0, size-1).Draw(rt, "says")
-			b.Progress(i, members[i], fmt.Sprint("h", i%2), report(epoch, all, left, since[i]))
+			b.Progress(reported(i, members[i], fmt.Sprint("h", i%2), report(epoch, all, left, since[i])))
 			done := all - left
 			for _, n := range since {
 				done += n
@@ -107,7 +108,7 @@ func TestRate(t *testing.T) {
 	b.Describe("j", observe.Image{Width: 1000, Height: 1000}, nil)
 	var m Meter
 	take := func(at float64, rows int64) Standing {
-		b.Progress(0, 0, "h", report(1, 2000, 2000, rows))
+		b.Progress(reported(0, 0, "h", report(1, 2000, 2000, rows)))
 		s := b.Snapshot()
 		s.Time = time.Unix(1000, 0).Add(time.Duration(at * float64(time.Second)))
 		return m.Take(&s)
@@ -189,14 +190,14 @@ func TestWriting(t *testing.T) {
 	b.Describe("j", observe.Image{Width: 1000, Height: height}, nil)
 	var m Meter
 	take := func(at int, computed, written int64) Standing {
-		p, err := json.Marshal(observe.Part{
+		p, err := json.Marshal(rankstats.Part{
 			Epoch: 1, All: height, Left: height, Since: computed, Rows: computed, TileRows: 100, Taken: map[string]int64{"1/0": written / 100},
-			Seconds: map[string]float64{"compute": float64(computed) / 200, "write": float64(computed) / 200, "gather": 7},
+			Report: rankstats.Report{Seconds: rankstats.Seconds{Compute: float64(computed) / 200, Write: float64(computed) / 200, Gather: 7}},
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
-		b.Progress(0, 0, "h", p)
+		b.Progress(reported(0, 0, "h", p))
 		s := b.Snapshot()
 		s.Time = time.Unix(1000+int64(at), 0)
 		return m.Take(&s)
@@ -230,4 +231,11 @@ func TestWriting(t *testing.T) {
 	if st := take(25, height, height); st.Left >= 0 || !strings.Contains(st.Bar(80), "writing OUTPUT") {
 		t.Errorf("%v left: %s", st.Left, st.Bar(80))
 	}
+}
+
+// reported returns the report of a rank that has sent result.
+func reported(rank int, member uint32, host string, result []byte) observe.Rank {
+	r := observe.Rank{Rank: rank, Member: member, Host: host, Result: result}
+	_ = json.Unmarshal(result, &r.Part) // the test sees what is missing
+	return r
 }

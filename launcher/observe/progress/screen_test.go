@@ -164,15 +164,15 @@ func TestView(t *testing.T) {
 			v := &view{console: console, screen: NewScreen(terminal), board: b}
 			teller := start(v.run)
 			fmt.Fprintln(console, "line 0")
-			b.Progress(0, 0, "alpha", report(1, 200, 200, 50))
-			b.Progress(1, 1, "beta", report(1, 200, 200, 10))
+			b.Progress(reported(0, 0, "alpha", report(1, 200, 200, 50)))
+			b.Progress(reported(1, 1, "beta", report(1, 200, 200, 10)))
 			if c.columns >= 6 || c.columns == 0 {
 				e.shows(t, "30 %", func(s string) bool { return strings.Contains(s, "30 %") })
 			}
 			for i := range 9 {
 				fmt.Fprintln(console, "line", i+1)
 			}
-			b.Progress(0, 0, "alpha", report(1, 200, 200, 100))
+			b.Progress(reported(0, 0, "alpha", report(1, 200, 200, 100)))
 			if c.columns >= 6 || c.columns == 0 {
 				e.shows(t, "the whole view below all lines", func(s string) bool {
 					_, view, _ := strings.Cut(s, "line 9\n")
@@ -225,13 +225,13 @@ func TestResize(t *testing.T) {
 	terminal, e := openTerminal(t, 120, 30)
 	b := observe.NewBoard(observe.Job{Began: time.Now()})
 	b.Describe("j", observe.Image{Width: 4000, Height: 3000}, nil)
-	b.Progress(0, 0, "alpha", report(1, 200, 200, 50))
+	b.Progress(reported(0, 0, "alpha", report(1, 200, 200, 50)))
 	console := NewConsole(terminal)
 	teller := start((&view{console: console, screen: NewScreen(terminal), board: b}).run)
 	defer teller.Close()
 	e.shows(t, "a long line", func(s string) bool { return len(s) > 30 && strings.Contains(s, "alpha") })
 	e.resize(t, 30, 5)
-	b.Progress(0, 0, "alpha", report(1, 200, 200, 60))
+	b.Progress(reported(0, 0, "alpha", report(1, 200, 200, 60)))
 	e.shows(t, "a short line", func(s string) bool {
 		lines := strings.Split(s, "\n")
 		return strings.Contains(s, "30 %") && len(lines[len(lines)-1]) < 30 && !strings.Contains(s, "alpha")
@@ -239,7 +239,7 @@ func TestResize(t *testing.T) {
 	proceed := console.AroundStop()
 	e.shows(t, "nothing", func(s string) bool { return !strings.Contains(s, "[=") })
 	fmt.Fprintln(terminal, "$ fg")
-	b.Progress(0, 0, "alpha", report(1, 200, 200, 80))
+	b.Progress(reported(0, 0, "alpha", report(1, 200, 200, 80)))
 	proceed()
 	e.shows(t, "the view below the shell's text", func(s string) bool { return strings.Contains(s, "$ fg\n[=") && strings.Contains(s, "40 %") })
 }

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/launcher/observe"
+	"halorun/internal/rankstats"
 )
 
 func TestProgressMovesWhileOnlyBytesTravel(t *testing.T) {
@@ -17,7 +17,7 @@ func TestProgressMovesWhileOnlyBytesTravel(t *testing.T) {
 		"while computing":       {Standing{Fraction: 0.5, MegapixelsPerSecond: 3}, false},
 		"while writing":         {Standing{Fraction: almost, MegapixelsPerSecond: 3, Writing: true}, true},
 	} {
-		c.Hosts, c.Ranks, c.Left = make([]Host, 2), []Rank{{Part: observe.Part{BytesSent: 5 << 20}}}, -1
+		c.Hosts, c.Ranks, c.Left = make([]Host, 2), []Rank{{Part: rankstats.Part{Report: rankstats.Report{BytesSent: 5 << 20}}}}, -1
 		for _, line := range []string{c.Sentence(), c.Bar(80)} {
 			if strings.Contains(line, "MiB sent") != c.showsBytes {
 				t.Errorf("%s: %s", name, line)

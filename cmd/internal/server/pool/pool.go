@@ -30,12 +30,13 @@ import (
 	"halorun/launcher/control"
 	"halorun/launcher/direct"
 	"halorun/launcher/roster"
+	"halorun/ranks"
 	"halorun/ranks/folder"
 )
 
 // Config says where and how ranks run. Launch, Dir and Temp are required.
 type Config struct {
-	Launch  launcher.Config // as in job.Request; this package sets the other fields
+	Launch  launcher.Config // with a Setup, and perhaps Started and HeadInterrupted
 	Network client.Network
 	machine.Resources
 	Dir  string // contains all results
@@ -126,7 +127,8 @@ func (p *Pool) next() func() error {
 	p.starts++
 	job := folder.Job{
 		Output: p.Dir, Temp: p.Temp + strconv.Itoa(p.starts), Serves: true,
-		Large: folder.DefaultLarge, Resources: p.Resources, ImageMemory: folder.ImageMemoryOf(p.Memory), Patience: folder.DefaultPatience,
+		Options: ranks.Options{Split: folder.DefaultLarge}, Resources: p.Resources,
+		ImageMemory: folder.ImageMemoryOf(p.Memory), Patience: folder.DefaultPatience,
 	}
 	d := folder.NewDispatcher(job, nil)
 	p.former, p.dispatcher = p.dispatcher, d

@@ -42,7 +42,7 @@ func allPinned() (all []pinned) {
 			continue
 		}
 		settings := variants[f.Name]
-		if f.Folder {
+		if f.Folder && !f.Writes.WebMap {
 			settings = []string{"block=32"}
 		} else if settings == nil {
 			settings = []string{""}
@@ -86,6 +86,8 @@ func (a *album) checksum(p pinned, folder string, asStream bool, size int) (stri
 	in, out := filepath.Join(a.dir, "in", "plane.ppm"), name
 	if p.stack {
 		in = filepath.Join(a.dir, "in", "stack.zarr")
+	} else if raster.Named(p.format).Writes.WebMap {
+		in = filepath.Join(a.dir, "in", "map.vrt")
 	}
 	var stdout *os.File
 	if asStream {
@@ -133,6 +135,10 @@ func TestPinnedOutputs(t *testing.T) {
 	a := newAlbum(t, remotetest.S3)
 	a.add("plane.ppm", 150)
 	a.addStack()
+	a.put("in/map.vrt", []byte(`<VRTDataset rasterXSize="400" rasterYSize="300"><SRS>EPSG:3857</SRS>
+		<GeoTransform>1000, 10, 0, 9000, 0, -10</GeoTransform><VRTRasterBand dataType="Byte" band="1"><SimpleSource>
+		<SourceFilename relativeToVRT="1">plane.ppm</SourceFilename><SourceBand>1</SourceBand>
+		</SimpleSource></VRTRasterBand></VRTDataset>`))
 	var lines bytes.Buffer
 	for i, p := range allPinned() {
 		want, err := a.checksum(p, t.TempDir(), false, 1)

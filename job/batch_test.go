@@ -212,7 +212,7 @@ func (g *gallery) measure(table string) {
 
 func (g *gallery) run() (*Report, error) {
 	g.clearLog()
-	return Run(g.t.Context(), g.Request)
+	return Role{Head: g.head}.Run(g.t.Context(), g.Request)
 }
 
 // expect runs a job, which must fail only if images do.

@@ -19,7 +19,7 @@ func removeAttempts(ctx context.Context, r *run, own *jobs.Job) {
 	}
 	r.awaitPruning(ctx)
 	rec := &jobRecord{Request: r.Request, job: own}
-	ops := func(j *jobs.Job) []string { return kernels.WithoutHashes(normalised(j.Ops)) }
+	ops := func(j *jobs.Job) []string { return kernels.WithoutTimeouts(normalised(j.Ops)) }
 	all, _ := r.place().List(ctx) // OUTPUT is done, and old jobs are pruned in any case
 	for _, old := range all {
 		if old.ID == r.report.Job || old.Output != own.Output || old.Foreign {

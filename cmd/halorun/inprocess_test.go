@@ -92,7 +92,9 @@ func keysOf(prefix string, value any) []string {
 	case map[string]any:
 		for name, v := range value {
 			keys = append(keys, prefix+name)
-			keys = append(keys, keysOf(prefix+name+".", v)...)
+			if name != "flags" { // it names those that were given
+				keys = append(keys, keysOf(prefix+name+".", v)...)
+			}
 		}
 	case []any:
 		for _, v := range value {

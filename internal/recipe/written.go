@@ -8,6 +8,7 @@ import (
 	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster"
+	"halorun/internal/raster/source"
 	"halorun/kernels"
 )
 
@@ -49,18 +50,18 @@ func (d *draft) chooseFilling() {
 	if out.ZeroesMissing && p.effect == metadata.KeepsUnits {
 		fill = p.Input.FirstBand().Zero()
 	}
-	if p.Input.Resliced.Planes > 0 {
+	if len(p.Input.Resliced) > 0 {
 		p.fill = out.Type.Sample(fill)
 	}
 }
 
-// FillOutside fills the missing voxels outside a resliced volume, in rows of a stack from y on. It fills none if the stack
-// has only some planes of the volume, or their projection.
+// FillOutside fills the missing voxels outside a resliced volume or its partners, in rows of a stack from y on. It fills
+// none if the stack has only some planes of the volume, or their projection.
 func (s *Stack) FillOutside(y int, rows [][]byte) {
 	plane := s.Out.PlaneAt(y)
 	from := s.Source(plane)
 	p, series := s.Plane(from), s.Input.Series
-	if p.fill == nil || s.axis != "" || len(series) != 1 || series[0].Z.Size != p.Input.Resliced.Planes {
+	if p.fill == nil || s.axis != "" || len(series) != 1 || series[0].Z.Size != p.Input.Resliced[0].Planes {
 		return
 	}
 	out, z := p.Output, float64(series[0].Places[from].Z)
@@ -71,7 +72,8 @@ func (s *Stack) FillOutside(y int, rows [][]byte) {
 				continue
 			}
 			x, y := p.place.At(float64(at/out.Channels)+0.5, float64(y+i-s.Out.Top(plane))+0.5)
-			if p.Input.Resliced.IsOutside(metadata.Vector{x - 0.5, y - 0.5, z}) {
+			isOutside := func(r source.Reslicing) bool { return r.IsOutside(metadata.Vector{x - 0.5, y - 0.5, z}) }
+			if slices.ContainsFunc(p.Input.Resliced, isOutside) {
 				copy(row[at*len(p.fill):], p.fill)
 			}
 		}

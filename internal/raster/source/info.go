@@ -33,7 +33,7 @@ type Info struct {
 
 	Corrections []string `json:",omitempty"` // of reading; see recipe.Revisions
 
-	Resliced Reslicing `json:",omitzero"` // zero unless the grid of option reslice exceeds the stored volume
+	Resliced []Reslicing `json:",omitempty"` // for the volume and each partner that the grid of option reslice exceeds
 
 	Banded   bool     `json:",omitempty"` // the bands are stored as pages; see samples.Policy
 	Unscaled bool     `json:",omitempty"` // Request.Unscale has applied scales or offsets

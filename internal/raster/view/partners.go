@@ -18,7 +18,7 @@ func WithPartners(plane source.Source, names []string, partners []source.Source)
 	for i, name := range names {
 		own := partners[i].Describe()
 		h.WithBands[name], h.Unscaled = own.Bands, h.Unscaled || own.Unscaled
-		h.Properties = own.Properties
+		h.Properties, h.Resliced = own.Properties, slices.Concat(h.Resliced, own.Resliced)
 		if own.Zones != nil && (own.Zones.NewRows != nil || !c.FromTop) {
 			h.Zones = own.Zones
 		}

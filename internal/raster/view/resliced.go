@@ -133,7 +133,7 @@ func (v *Resliced) Open(plane int, o source.Request) (source.Source, error) {
 			o.Policy.AddsMissing = true
 			return v.Open(plane, o)
 		}
-		h.Resliced = source.Reslicing{On: v.On, Planes: v.Size[2], Stored: p.all.hi}
+		h.Resliced = []source.Reslicing{{On: v.On, Planes: v.Size[2], Stored: p.all.hi}}
 		if err := v.markOutside(p); err != nil {
 			return nil, err
 		}

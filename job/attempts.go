@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"halorun/internal/storage"
-	"halorun/kernels"
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe/messages"
 )
@@ -19,13 +18,12 @@ func removeAttempts(ctx context.Context, r *run, own *jobs.Job) {
 	}
 	r.awaitPruning(ctx)
 	rec := &jobRecord{Request: r.Request, job: own}
-	ops := func(j *jobs.Job) []string { return kernels.WithoutTimeouts(normalised(j.Ops)) }
 	all, _ := r.place().List(ctx) // OUTPUT is done, and old jobs are pruned in any case
 	for _, old := range all {
 		if old.ID == r.report.Job || old.Output != own.Output || old.Foreign {
 			continue
 		}
-		isSame := old.Input == own.Input && slices.Equal(ops(old), ops(own)) && len(changes(rec.settingsOf(old), r.Settings())) == 0
+		isSame := old.Input == own.Input && slices.Equal(normalised(old.Ops), normalised(own.Ops)) && len(changes(rec.settingsOf(old), r.Settings())) == 0
 		if isSame && r.place().Remove(ctx, old.ID) == nil {
 			continue
 		}

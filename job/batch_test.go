@@ -313,8 +313,7 @@ func (g *gallery) record(j *imageJournal, records ...folder.Record) {
 }
 
 // A job that cannot succeed starts no rank and changes no file.
-func TestRefusedBatches(t *testing.T) {
-	t.Parallel()
+func TestRefusedBatches(t *testing.T) { // not in parallel, since a job on one image stops all readers of the process
 	const vrt = `<VRTDataset rasterXSize="4" rasterYSize="2"><VRTRasterBand dataType="Byte" band="1"><SimpleSource>
 		<SourceFilename relativeToVRT="1">source.pgm</SourceFilename></SimpleSource></VRTRasterBand></VRTDataset>`
 	for name, c := range map[string]struct {

@@ -45,7 +45,7 @@ func (r *Rank) resolve(ctx context.Context, stage int) error {
 	p := r.newPeers(ctx, stage)
 	began := time.Now()
 	err := r.decisions[stage].Resolve(p)
-	r.meter.Add(meter.Compute, time.Since(began)-p.waited)
+	r.meter.Add(meter.Compute, max(0, time.Since(began)-time.Duration(p.waited.Load())))
 	if err != nil {
 		return fmt.Errorf("resolve stage %d with all ranks: %w", stage, err)
 	}

@@ -3,6 +3,7 @@ package ranks
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -49,7 +50,7 @@ type peers struct {
 	r      *Rank
 	tag    comm.Tag
 	links  []border
-	waited time.Duration // total time in the methods below
+	waited atomic.Int64 // nanoseconds in the methods below, of which Send may run beside Receive
 }
 
 // border lists the rows of this rank that are next to rows of another rank.
@@ -93,7 +94,7 @@ func (p *peers) wait() (stop func()) {
 	began := time.Now()
 	return func() {
 		d := time.Since(began)
-		p.waited += d
+		p.waited.Add(int64(d))
 		p.r.meter.Add(meter.Halo, d)
 	}
 }

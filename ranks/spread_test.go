@@ -86,7 +86,13 @@ func TestHeadPassesOnCompressedBytes(t *testing.T) {
 	if err != nil || !bytes.Equal(got, run(t, job, setup{size: 1})) {
 		t.Fatal("other bytes", err)
 	}
-	if head := s.reports[0]; head.BytesSent > st.Size() || head.BytesReceived > int64(len(got)) || head.DecodedPixels >= width*height/4 || s.decoded() != width*height {
+	// The head's own rows do not travel, but messages about the tiles of the others do.
+	head := s.reports[0]
+	most := func(file int64) int64 {
+		return file - file*head.DecodedPixels/(width*height) + 128*height/int64(s.tileRows)
+	}
+	travelsOnce := head.BytesSent <= most(st.Size()) && head.BytesReceived <= most(int64(len(got)))
+	if !travelsOnce || head.DecodedPixels >= width*height/4 || s.decoded() != width*height {
 		t.Errorf("files of %d and %d bytes, %d pixels decoded; the head: %+v", st.Size(), len(got), s.decoded(), head)
 	}
 }

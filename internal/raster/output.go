@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"math"
 
-	"halorun/internal/codec/deepzoom"
+	"halorun/internal/codec/pyramid"
 	"halorun/internal/metadata"
 	"halorun/internal/raster/source"
 	"halorun/internal/samples"
@@ -32,9 +32,9 @@ type Output struct {
 	Tiling
 	BaseURL string `json:",omitempty"` // the address of a folder of tiles
 	// Web says where the tiles of a web map lie. Unless Background is nil, it is the RGB behind their pixels.
-	Web        deepzoom.XYZ `json:",omitzero"`
-	Background []byte       `json:",omitempty"`
-	Cut        *Cut         `json:"-"` // nil unless the image is written as patches
+	Web        pyramid.WebMap `json:",omitzero"`
+	Background []byte         `json:",omitempty"`
+	Cut        *Cut           `json:"-"` // nil unless the image is written as patches
 	// Stack is nil unless the image is the first plane of a stack. Stacked says that it is any plane of one.
 	Stack   *OutputStack `json:"-"`
 	Stacked bool         `json:"-"`

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"halorun/internal/codec/deepzoom"
+	"halorun/internal/codec/pyramid"
 	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/option"
@@ -45,7 +45,7 @@ func ParseZooms(s string) (Zooms, error) {
 func (z Zooms) String() string { return fmt.Sprint(z.First, "-", z.Last) }
 
 // webPixel returns the side of a pixel at a zoom level, in metres.
-func webPixel(zoom int) float64 { return math.Ldexp(2*halfWorld/deepzoom.MapTile, -zoom) }
+func webPixel(zoom int) float64 { return math.Ldexp(2*halfWorld/pyramid.MapTile, -zoom) }
 
 func nearestZoom(pixel float64) int {
 	return int(min(max(math.Round(math.Log2(webPixel(0)/math.Abs(pixel))), 0), lastZoom))
@@ -56,7 +56,7 @@ func worldAt(zoom int) view.Grid {
 	wkt, _ := metadata.CRSAsWKT(WebCRS)
 	var meta metadata.Metadata
 	meta.Geo, _ = metadata.GDAL{SRS: wkt, Transform: []float64{-halfWorld, webPixel(zoom), 0, halfWorld, 0, -webPixel(zoom)}}.Tags()
-	side := deepzoom.MapTile << zoom
+	side := pyramid.MapTile << zoom
 	grid := view.Grid{Name: "the web map", Width: side, Height: side, Rule: view.ByOrigin}
 	grid.Image.Meta = meta
 	grid.Image.Read(1)
@@ -72,7 +72,7 @@ func WebArea(place metadata.Placement, width, height int) (zoom int, area image.
 	right, bottom := place.On(world).At(float64(width), float64(height))
 	const tolerance = 0.03 // pixels
 	isAt := func(x, y float64, p image.Point) bool { return math.Hypot(x-float64(p.X), y-float64(p.Y)) < tolerance }
-	inWorld := area.In(image.Rect(0, 0, deepzoom.MapTile<<zoom, deepzoom.MapTile<<zoom))
+	inWorld := area.In(image.Rect(0, 0, pyramid.MapTile<<zoom, pyramid.MapTile<<zoom))
 	return zoom, area, inWorld && place[1] == 0 && isAt(x, y, area.Min) && isAt(right, bottom, area.Max)
 }
 
@@ -114,7 +114,7 @@ func (s *Stack) webGrid(own view.Grid, in Info) (world view.Grid, area image.Rec
 		err = errors.New("the map lies outside the world of Web Mercator; check its CRS")
 	}
 
-	size, finer := deepzoom.XYZ{Area: area}.Tiles(0).Size(), pixel/webPixel(zoom)
+	size, finer := pyramid.WebMap{Area: area}.Tiles(0).Size(), pixel/webPixel(zoom)
 	const many, most, absurd = 1 << 20, mostPieces, 16
 	if tiles := float64(size.X) * float64(size.Y); err == nil && (tiles > most || (tiles > many && finer > absurd)) {
 		err = option.Errorf("zoom", ": level %d would have %.0f tiles; the map's resolution is that of level %d, so choose a lower one, or crop the map",

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"halorun/internal/codec/deepzoom"
+	"halorun/internal/codec/pyramid"
 	"halorun/internal/colour"
 	"halorun/internal/machine"
 	"halorun/internal/metadata"
@@ -122,9 +122,9 @@ type draft struct {
 	chain    kernels.Chain
 	adapted  kernels.Adapted // the chain for this input
 
-	web        deepzoom.XYZ // zero unless OUTPUT is a web map
-	cutsLabels bool         // option nodata has chosen the label outside polygons
-	flattened  bool         // the background has replaced alpha after the operations
+	web        pyramid.WebMap // zero unless OUTPUT is a web map
+	cutsLabels bool           // option nodata has chosen the label outside polygons
+	flattened  bool           // the background has replaced alpha after the operations
 }
 
 func (q Request) newDraft(chain kernels.Chain, info raster.Info, reading raster.Reading) *draft {

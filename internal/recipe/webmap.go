@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"halorun/internal/codec/deepzoom"
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/metadata"
 	"halorun/internal/notice"
@@ -34,8 +33,8 @@ func checkWeb(r Recipe) error {
 	case f.IsBare() && r.Patches != raster.Patches{}:
 		return option.Errorf("patches", " does not work with %s, which has tiles of its own", f.Title)
 	case !f.Writes.WebMap:
-	case r.Block != 0 && r.Block != deepzoom.MapTile:
-		return option.Errorf("block", ": the tiles of a web map have %d pixels; leave it out", deepzoom.MapTile)
+	case r.Block != 0 && r.Block != pyramid.MapTile:
+		return option.Errorf("block", ": the tiles of a web map have %d pixels; leave it out", pyramid.MapTile)
 	case r.Read.Reslice != "" || (r.Read.Grid != "" && r.Read.Along == ""):
 		return notice.Errorf("a web map has its own grid; leave out option grid and option reslice, and choose the pixel size with option zoom")
 	}
@@ -68,13 +67,13 @@ func (d *draft) fitToWebMap() error {
 
 	zooms := d.Read.Zoom
 	if !zooms.Given { // about one tile
-		zooms.First = max(0, zoom-bits.Len(uint(float64(max(area.Dx(), area.Dy()))/deepzoom.MapTile/math.Sqrt2)))
+		zooms.First = max(0, zoom-bits.Len(uint(float64(max(area.Dx(), area.Dy()))/pyramid.MapTile/math.Sqrt2)))
 	}
-	d.web = deepzoom.XYZ{Area: area, First: min(zooms.First, zoom), Last: zoom}
+	d.web = pyramid.WebMap{Area: area, First: min(zooms.First, zoom), Last: zoom}
 	tiles := d.web.Tiles(0)
-	before, after := area.Min.Sub(tiles.Min.Mul(deepzoom.MapTile)), tiles.Max.Mul(deepzoom.MapTile).Sub(area.Max)
+	before, after := area.Min.Sub(tiles.Min.Mul(pyramid.MapTile)), tiles.Max.Mul(pyramid.MapTile).Sub(area.Max)
 	if before.Add(after) == (image.Point{}) { // so that the result can have missing pixels, as its levels will
-		after.Y = deepzoom.MapTile
+		after.Y = pyramid.MapTile
 	}
 	border := fmt.Sprintf("border:left=%d,top=%d,right=%d,bottom=%d", before.X, before.Y, after.X, after.Y)
 	if last.OutPixel.Nodata == "" || last.OutPixel.Alpha {

@@ -72,8 +72,8 @@ func (w *Writer) Encode(dst []byte, sizes []uint32, _ pyramid.Chunk, rows [][]by
 		if sizes[0] = 0; pixels == nil {
 			return dst, nil
 		}
-		rows, form.alpha = rowbuf.In(pixels, MapTile, len(pixels)/MapTile), alpha
-		form.channels = len(rows[0]) / MapTile
+		rows, form.alpha = rowbuf.In(pixels, pyramid.MapTile, len(pixels)/pyramid.MapTile), alpha
+		form.channels = len(rows[0]) / pyramid.MapTile
 	}
 	dst, err := w.encode(form, dst, 0, rows)
 	sizes[0] = uint32(len(dst) - start)

@@ -3,7 +3,6 @@ package deepzoom
 import (
 	"encoding/json"
 	"fmt"
-	"image"
 	"math"
 
 	"halorun/internal/codec/pyramid"
@@ -14,29 +13,19 @@ import (
 // XYZDescription is the TileJSON of a web map.
 const XYZDescription = "tiles.json"
 
-// MapTile is the side of a tile in a web map.
-const MapTile = 256
-
-// XYZ is the Scheme of a web map. The image consists of the tiles of the last zoom level that Area touches.
+// XYZ is the Scheme of a web map.
 type XYZ struct {
-	Area        image.Rectangle // of the map, in pixels of the last level, from the north-west of the world
-	First, Last int             // zoom levels
-	BaseURL     string          // "", or it ends with a slash
-}
-
-// Tiles returns the columns and rows of the tiles of a level; 0 is the last zoom level.
-func (s XYZ) Tiles(level int) image.Rectangle {
-	side := MapTile << level
-	return image.Rectangle{s.Area.Min.Div(side), s.Area.Max.Add(image.Pt(side-1, side-1)).Div(side)}
+	pyramid.WebMap
+	BaseURL string // "", or it ends with a slash
 }
 
 func (s XYZ) layout(o Output) pyramid.Layout {
 	l := pyramid.Layout{Levels: []pyramid.Size{o.Size}, Margins: []pyramid.Size{{}}, Rounding: pyramid.Up, Pieces: 1}
-	l.Chunk = pyramid.Size{Width: MapTile, Height: MapTile}
+	l.Chunk = pyramid.Size{Width: pyramid.MapTile, Height: pyramid.MapTile}
 	for level := 1; level <= s.Last-s.First; level++ {
-		size, above := s.Tiles(level).Size().Mul(MapTile), s.Tiles(level-1).Min
+		size, above := s.Tiles(level).Size().Mul(pyramid.MapTile), s.Tiles(level-1).Min
 		l.Levels = append(l.Levels, pyramid.Size{Width: size.X, Height: size.Y})
-		l.Margins = append(l.Margins, pyramid.Size{Width: above.X % 2 * MapTile / 2, Height: above.Y % 2 * MapTile / 2})
+		l.Margins = append(l.Margins, pyramid.Size{Width: above.X % 2 * pyramid.MapTile / 2, Height: above.Y % 2 * pyramid.MapTile / 2})
 	}
 	return l
 }
@@ -58,7 +47,7 @@ func (s XYZ) metadata(w *Writer, _ pyramid.ReadFile) ([]pyramid.Entry, error) {
 
 // degrees returns the place of a pixel's corner.
 func (s XYZ) degrees(x, y int) (longitude, latitude float64) {
-	half := math.Ldexp(MapTile/2, s.Last)
+	half := math.Ldexp(pyramid.MapTile/2, s.Last)
 	rounded := func(halfTurns float64) float64 { return math.Round(halfTurns*180e8) / 1e8 }
 	return rounded(float64(x)/half - 1), rounded(2*portable.Atan2(portable.Exp(math.Pi*(1-float64(y)/half)), 1)/math.Pi - 0.5)
 }
@@ -71,7 +60,7 @@ func (w *Writer) mapTile(rows [][]byte) (pixels []byte, alpha bool) {
 		colours--
 	}
 	nodata, marks := w.Nodata.In(dtype.Uint8)
-	pixels = make([]byte, 0, len(rows)*MapTile*(colours+1))
+	pixels = make([]byte, 0, len(rows)*pyramid.MapTile*(colours+1))
 	for _, row := range rows {
 		for ; len(row) > 0; row = row[w.Channels:] {
 			opacity, v := byte(255), byte(nodata)

@@ -35,9 +35,9 @@ func webMapEncoding() raster.Encoding {
 	e := tilesEncoding("the tiles of a web map, with TileJSON, grey or RGB; PNG, or JPEG of quality 75", "png",
 		func(o raster.Output) deepzoom.Scheme {
 			if o.BaseURL != "" {
-				o.Web.BaseURL = o.BaseURL + "/"
+				o.BaseURL += "/"
 			}
-			return o.Web
+			return deepzoom.XYZ{WebMap: o.Web, BaseURL: o.BaseURL}
 		})
 	e.WebMap = true
 	return e

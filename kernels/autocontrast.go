@@ -21,6 +21,9 @@ var _ = register(Definition{
 		cutoff := a.Float("cutoff")
 		op := newLevels(a, func(h *histogram) pointwise {
 			lowest, highest := h.within(cutoff)
+			if !h.sample.IsFloat() && lowest == 0 && highest == h.sample.White() && cutoff == 0 { // as in most photographs
+				return identity
+			}
 			return stretching(h.sample, lowest, highest).on(h.sample)
 		})
 		op.extremes = cutoff == 0

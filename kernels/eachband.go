@@ -38,6 +38,10 @@ func forEachBand(in Shape, p Pixel, def *Definition, ops []Op) (Op, error) {
 			return op, nil // it computes each sample by itself
 		}
 	}
+	if op, ok := grey[0].Steps[0].Op.(levels); ok && bands <= mostLevelBands {
+		op.bands = bands
+		return op, nil
+	}
 	if grey[0].Global() != nil {
 		return eachBandGlobal{&eachBand{grey[0], bands, true}}, nil
 	}

@@ -1,9 +1,12 @@
 package kernels
 
 import (
+	"slices"
 	"sync"
 
+	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
+	"halorun/kernels/orient"
 )
 
 // levels is an op that maps samples through a function. The function depends on the histogram of the
@@ -19,11 +22,15 @@ type levels struct {
 	// extremes reports whether the function depends only on the lowest and the highest sample. Then no
 	// other samples need to be counted.
 	extremes bool
+	bands    int // that have a histogram and a function each; 1 if all samples share them
 }
+
+// mostLevelBands limits levels.bands, since the histogram of one band may take megabytes on each thread.
+const mostLevelBands = 4
 
 // newLevels returns the op that maps the image's own samples.
 func newLevels(a Args, mapping func(*histogram) pointwise) levels {
-	return levels{Op: identity, pixel: a.Pixel(), copies: true, mapping: mapping}
+	return levels{Op: identity, pixel: a.Pixel(), copies: true, mapping: mapping, bands: 1}
 }
 
 // newGrayLevels returns the op that maps the image in grey.
@@ -74,7 +81,14 @@ func (l levels) decideOver(image [][]byte) Decision {
 }
 
 // Reference implements Op.
-func (l levels) Reference(in Planes) Planes {
+func (l levels) Reference(in Planes) (out Planes) {
+	for part := range slices.Chunk(in, len(in)/l.bands) {
+		out = append(out, l.referenceOfPart(part)...)
+	}
+	return out
+}
+
+func (l levels) referenceOfPart(in Planes) Planes {
 	in = l.Op.Reference(in)
 	t := l.pixel.Type
 	missing, some := l.pixel.Nodata.In(t)
@@ -108,24 +122,58 @@ type levelsDecision struct {
 	final   pointwise
 
 	mu      sync.Mutex
-	tallies []*tally // one for each concurrent call of Put
-	free    []*tally
+	tallies [][]*tally // for each concurrent call of Put, by band
+	free    [][]*tally
 }
 
 // Put implements Decision.
 func (d *levelsDecision) Put(y int, row []byte) error {
-	t := d.take()
-	defer d.giveBack(t)
-	switch {
-	case d.image == nil:
-		t.add(row)
-		return d.Kept.Put(y, row)
-	case !t.extremes:
+	tallies := d.take()
+	defer d.giveBack(tallies)
+	switch t := tallies[0]; {
+	case len(tallies) > 1:
+		b := d.buffer()
+		defer d.buffers.Put(b)
+		for band, t := range tallies {
+			t.add(d.levels.pick(*b, row, band))
+		}
+	case d.image == nil || !t.extremes:
 		t.add(row)
 	case y%2 == 0: // one row of each half, instead of this row and the next
 		t.addTwo(d.image[y/2], d.image[y/2+len(d.image)/2])
 	}
-	return nil
+
+	if d.image != nil {
+		return nil
+	}
+	return d.Kept.Put(y, row)
+}
+
+// pick copies one band of a row to the beginning of dst, and returns that part.
+func (l levels) pick(dst, row []byte, band int) []byte {
+	size := l.pixel.Type.Bytes()
+	n := len(row) / size / l.bands
+	orient.CopyParts(dst, size, row[band*size:], l.bands*size, size, n)
+	return dst[:n*size]
+}
+
+// byBand returns the op that maps each band through its own function.
+func (l levels) byBand(functions []pointwise) pointwise {
+	if len(functions) == 1 {
+		return functions[0]
+	}
+	size, buffers := l.pixel.Type.Bytes(), sync.Pool{New: func() any { return new([]byte) }}
+	return pointwise{marks: l.marks, row: func(dst, src []byte) {
+		b := buffers.Get().(*[]byte)
+		defer buffers.Put(b)
+		*b = rowbuf.Resized(*b, len(src))
+		for band, f := range functions {
+			samples := l.pick(*b, src, band)
+			mapped := (*b)[len(samples):][:len(samples)]
+			f.row(mapped, samples)
+			orient.CopyParts(dst[band*size:], l.bands*size, mapped, size, size, len(mapped)/size)
+		}
+	}}
 }
 
 // buffer returns memory for a row of the file. Return it to d.buffers after use.
@@ -137,8 +185,8 @@ func (d *levelsDecision) buffer() *[]byte {
 	return &b
 }
 
-// take returns a tally for the exclusive use of the caller, until giveBack.
-func (d *levelsDecision) take() *tally {
+// take returns tallies for the exclusive use of the caller, until giveBack.
+func (d *levelsDecision) take() (all []*tally) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if n := len(d.free); n > 0 {
@@ -146,12 +194,14 @@ func (d *levelsDecision) take() *tally {
 		d.free = d.free[:n-1]
 		return t
 	}
-	t := newTally(d.levels.pixel, d.levels.extremes)
-	d.tallies = append(d.tallies, t)
-	return t
+	for range d.levels.bands {
+		all = append(all, newTally(d.levels.pixel, d.levels.extremes))
+	}
+	d.tallies = append(d.tallies, all)
+	return all
 }
 
-func (d *levelsDecision) giveBack(t *tally) {
+func (d *levelsDecision) giveBack(t []*tally) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.free = append(d.free, t)
@@ -159,20 +209,25 @@ func (d *levelsDecision) giveBack(t *tally) {
 
 // Resolve adds up the histograms of all ranks and computes the function.
 func (d *levelsDecision) Resolve(peers Peers) error {
-	h, err := d.histogram(peers)
-	if err == nil {
-		d.final = d.levels.mappingFor(h)
+	var functions []pointwise
+	for band := range d.levels.bands {
+		h, err := d.histogram(peers, band)
+		if err != nil {
+			return err
+		}
+		functions = append(functions, d.levels.mappingFor(h))
 	}
-	return err
+	d.final = d.levels.byBand(functions)
+	return nil
 }
 
-func (d *levelsDecision) histogram(peers Peers) (h *histogram, err error) {
+func (d *levelsDecision) histogram(peers Peers, band int) (h *histogram, err error) {
 	if sample := d.levels.pixel.Type; !sample.IsFloat() && !d.levels.extremes {
 		h = integerHistogram(sample)
 	} else {
 		lowest, highest := noKeys()
 		for _, t := range d.tallies {
-			low, high := t.ends()
+			low, high := t[band].ends()
 			lowest, highest = min(lowest, low), max(highest, high)
 		}
 		if lowest, highest, err = extremeKeys(peers, lowest, highest); d.levels.extremes || lowest > highest || err != nil {
@@ -181,7 +236,7 @@ func (d *levelsDecision) histogram(peers Peers) (h *histogram, err error) {
 		h = newHistogram(sample, lowest, highest)
 	}
 	for _, t := range d.tallies {
-		t.addTo(h)
+		t[band].addTo(h)
 	}
 	return h, peers.Sum(h.counts)
 }

@@ -18,7 +18,7 @@ import (
 
 // histogramOf returns what a tally has counted.
 func histogramOf(t *tally) *histogram {
-	h, _ := (&levelsDecision{levels: levels{pixel: Pixel{Type: t.sample}, extremes: t.extremes}, tallies: []*tally{t}}).histogram(Alone{})
+	h, _ := (&levelsDecision{levels: levels{pixel: Pixel{Type: t.sample}, extremes: t.extremes}, tallies: [][]*tally{{t}}}).histogram(Alone{}, 0)
 	return h
 }
 
@@ -33,7 +33,7 @@ func TestTally(t *testing.T) {
 	for _, n := range testsample.Places(t, 150, step) {
 		p := Pixel{Type: dtype.Type(n % 4), Nodata: [...]dtype.Nodata{"", "0", "255"}[n%3]}
 		var want *histogram
-		op := levels{Op: identity, pixel: p, mapping: func(h *histogram) pointwise { want = h; return identity }}
+		op := levels{Op: identity, pixel: p, bands: 1, mapping: func(h *histogram) pointwise { want = h; return identity }}
 		row := simdtest.Fill(rng, memory[len(memory)-(n+2)*p.Type.Bytes():])
 		p.Type.Set(row, 0, 100)
 		p.Type.Set(row, 1, math.Inf(1))

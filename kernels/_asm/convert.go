@@ -26,15 +26,14 @@ func converting() {
 
 // convertInFloats has twice the lanes of convertSamples, and stores whole vectors.
 func convertInFloats() {
-	const w, ordered, greater = avx2, 7, 14
-	w.routine("convertInFloats", "(dst, src *byte, blocks, pair int, gain, offset, least, most, sure float32) int",
-		"converts blocks of 32 samples. It stops if a result is further than sure from an integer, and returns",
-		"how many blocks are left. pair is from<<4 + to.")
+	const w, ordered = avx2, 7
+	w.routine("convertInFloats", "(dst, src *byte, blocks, pair int, gain, offset, least, most float32, unsure uint32) int",
+		"converts blocks of 32 samples, and returns how many are left. pair is from<<4 + to. Sums for uint8 have",
+		"16 bits of fraction, and it stops at one whose fraction is below unsure.")
 	dst, src, blocks, pair := param("dst", 0), param("src", 0), arg("blocks"), arg("pair")
-	gain, offset, least, most, sure := w.float("gain"), w.float("offset"), w.float("least"), w.float("most"), w.float("sure")
+	gain, offset, least, most, unsure := w.float("gain"), w.float("offset"), w.float("least"), w.float("most"), w.float("unsure")
 	block := func(from, to storedType) {
 		var q []VecVirtual
-		furthest := w.zero()
 		fetchAhead(src.at(0), 32*from.bytes)
 		fetchAhead(dst.at(0), 32*to.bytes)
 		for i := range 4 {
@@ -55,18 +54,22 @@ func convertInFloats() {
 			if from == storedFloat32 && to == storedInt16 { // otherwise NaN becomes least, which is 0
 				VANDPS(w.compared(v, ordered, v), v, v)
 			}
-			VMINPS(most, w.result(VMAXPS, v, least), v)
+			if from == storedFloat32 || to != storedUint8 { // otherwise a sum beyond 32 bits is unsure, and packing saturates
+				VMINPS(most, w.result(VMAXPS, v, least), v)
+			}
 			q = append(q, w.unary(VCVTPS2DQ, v))
-			VSUBPS(w.unary(VCVTDQ2PS, q[i]), v, v)
-			VMAXPS(w.result(VANDPS, v, w.constant("positive", dwords(1<<31-1)...)), furthest, furthest)
 		}
 		if to == storedFloat32 {
 			return
 		}
-		unsure := w.compared(furthest, greater, sure)
-		VTESTPS(unsure, unsure)
-		JNZ(LabelRef("done"))
 		if to == storedUint8 {
+			lowest := w.result(VPMINUW, w.result(VPMINUW, q[0], q[1]), w.result(VPMINUW, q[2], q[3]))
+			below := w.result(VPSUBUSW, unsure, lowest)
+			VPTEST(below, below)
+			JNZ(LabelRef("done"))
+			for _, v := range q {
+				VPSRAD(Imm(16), v, v)
+			}
 			w.packSamples(q)
 			w.move(w.result(VPERMD, w.bytes("packedOrder", packedOrder...), q[0]), dst.at(0))
 			return

@@ -11,6 +11,6 @@ func convertAVX2(dst *byte, src *byte, n int, from int, to int, gain float64, of
 func convertAVX512(dst *byte, src *byte, n int, from int, to int, gain float64, offset float64, least float64, most float64) {
 	panic("not amd64")
 }
-func convertInFloatsAVX2(dst *byte, src *byte, blocks int, pair int, gain float32, offset float32, least float32, most float32, sure float32) int {
+func convertInFloatsAVX2(dst *byte, src *byte, blocks int, pair int, gain float32, offset float32, least float32, most float32, unsure uint32) int {
 	panic("not amd64")
 }

@@ -14,14 +14,15 @@ var path, _ = simd.Chosen() // package kernels reports the error
 // may be the same memory if both types have the same size.
 func Convert(dst []byte, to Type, src []byte, from Type, gain, offset float64) {
 	const part = 1 << 16 // samples; assembly cannot be preempted
-	sure := sureInFloats(to, from, gain, offset)
-	least, most := to.Range()
+	f, inFloats := floatFactorsFor(to, from, gain, offset)
 	for n, exactly := len(dst)/to.Bytes(), floatBlock; n > 0; {
 		done := 0
-		if blocks := min(n, part) / floatBlock; sure > 0 && blocks > 0 {
+		if blocks := min(n, part) / floatBlock; inFloats && blocks > 0 {
 			_ = src[n*from.Bytes()-1]
-			left := convertInFloatsAVX2(&dst[0], &src[0], blocks, int(from)<<4+int(to), float32(gain), float32(offset), float32(least), float32(most), sure)
-			done = (blocks - left) * floatBlock
+			left := convertInFloatsAVX2(&dst[0], &src[0], blocks, int(from)<<4+int(to), f.gain, f.offset, f.least, f.most, f.unsure)
+			if done = (blocks - left) * floatBlock; done > 16*floatBlock {
+				exactly = floatBlock
+			}
 		} else {
 			exactly = part
 		}
@@ -38,20 +39,29 @@ func Convert(dst []byte, to Type, src []byte, from Type, gain, offset float64) {
 
 const floatBlock = 32
 
-// sureInFloats returns how far from an integer a result in float32 may be, to be rounded like that in
-// float64. It returns 0 if float32 is of no use.
-func sureInFloats(to, from Type, gain, offset float64) float32 {
+// floatFactors are the arguments of convertInFloatsAVX2. For uint8, it truncates sums that have 16 bits of fraction.
+// Their offset includes a half, and the greatest error. So a sum whose fraction is at least unsure, which is above
+// twice that error, is rounded as in float64.
+type floatFactors struct {
+	gain, offset, least, most float32
+	unsure                    uint32
+}
+
+// floatFactorsFor returns false if float32 is of no use.
+func floatFactorsFor(to, from Type, gain, offset float64) (floatFactors, bool) {
 	if path < simd.AVX2 || !to.Computes() || !from.Computes() {
-		return 0
+		return floatFactors{}, false
 	}
-	if gain == 1 && offset == 0 {
-		return 1
+	if to != Uint8 {
+		least, most := to.Range()
+		return floatFactors{gain: 1, least: float32(least), most: float32(most)}, gain == 1 && offset == 0
 	}
-	if to == Uint8 && math.Abs(offset) < 1024 && math.Abs(gain) > 1e-30 && math.Abs(gain) < 1e30 {
-		// The gain, the offset and the sum are each rounded by 2⁻²⁴ of their size. This is twice their errors.
-		return float32(0.5 - (256+math.Abs(offset))/(1<<22))
-	}
-	return 0
+
+	// The gain, the offset and the sum are each rounded by 2⁻²⁴ of their size. This is twice their errors.
+	const one = 1 << 16
+	greatest := math.Ceil((256+math.Abs(offset))*one/(1<<22)) + 1
+	f := floatFactors{float32(gain * one), float32((offset+0.5)*one + greatest), 0.5 * one, 255.5 * one, uint32(2*greatest + 1)}
+	return f, math.Abs(offset) < 1024 && math.Abs(gain) > 1e-30 && math.Abs(gain) < 1e30
 }
 
 // convertVectors converts the whole blocks of n samples, if there is assembly for the types. It returns

@@ -14,8 +14,8 @@ func convertAVX2(dst *byte, src *byte, n int, from int, to int, gain float64, of
 //go:noescape
 func convertAVX512(dst *byte, src *byte, n int, from int, to int, gain float64, offset float64, least float64, most float64)
 
-// convertInFloatsAVX2 converts blocks of 32 samples. It stops if a result is further than sure from an integer, and returns
-// how many blocks are left. pair is from<<4 + to.
+// convertInFloatsAVX2 converts blocks of 32 samples, and returns how many are left. pair is from<<4 + to. Sums for uint8 have
+// 16 bits of fraction, and it stops at one whose fraction is below unsure.
 //
 //go:noescape
-func convertInFloatsAVX2(dst *byte, src *byte, blocks int, pair int, gain float32, offset float32, least float32, most float32, sure float32) int
+func convertInFloatsAVX2(dst *byte, src *byte, blocks int, pair int, gain float32, offset float32, least float32, most float32, unsure uint32) int

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strconv"
 
 	"golang.org/x/sys/unix"
@@ -23,7 +24,14 @@ func descriptorOf(name string) (fd int, ok bool) {
 			isWritable := err == nil && unix.Fstat(fd, &st) == nil && flags&unix.O_ACCMODE != unix.O_RDONLY
 			return fd, isWritable && (st.Mode&unix.S_IFMT == unix.S_IFREG || st.Mode&unix.S_IFMT == unix.S_IFSOCK)
 		}
-		name, _ = os.Readlink(name)
+		to, err := os.Readlink(name)
+		if err != nil {
+			break
+		}
+		if !filepath.IsAbs(to) {
+			to = filepath.Join(filepath.Dir(name), to)
+		}
+		name = to
 	}
 	return 0, false
 }

@@ -62,7 +62,7 @@ func (g *legend) height() vg.Length { return vg.Length(len(g.rows)) * lineHeight
 
 func (g *legend) draw(p *pen, a frame) {
 	for i, row := range g.rows {
-		y := Height - margin - titleHeight - vg.Length(i+1)*lineHeight + 3
+		y := a.y1 + 9 + vg.Length(len(g.rows)-1-i)*lineHeight
 		for _, e := range row {
 			x := a.x0 + e.x
 			if e.bar {

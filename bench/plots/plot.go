@@ -1,7 +1,7 @@
 package plots
 
 import (
-	"fmt"
+	"regexp"
 
 	"gonum.org/v1/plot/vg"
 )
@@ -49,13 +49,12 @@ const (
 
 // Distances, in points.
 const (
-	margin      = 8
-	letters     = 10 // size of the font
-	large       = 11
-	titleHeight = 18
-	small       = 8.5
-	lineHeight  = 13
-	tickLength  = 4
+	margin     = 8
+	letters    = 10 // size of the font
+	large      = 11
+	small      = 8.5
+	lineHeight = 13
+	tickLength = 4
 )
 
 // draw draws the plot on a canvas of Width by Height.
@@ -76,8 +75,7 @@ func (f *Plot) draw(c vg.Canvas, face *faces) {
 		area.x1 = Width - margin - max(6, p.width(letters, f.X.Ticks[n-1].Label)/2)
 	}
 	legend := f.legend(&p, Width-margin-area.x0)
-	area.y1 = Height - margin - titleHeight - legend.height() - 6
-	p.text(large, area.x0, Height-margin-large, p.shortened(f.Title, area.x1-area.x0), Black)
+	area.y1 = p.title(f.Title, area.x0, area.x1-area.x0) - legend.height() - 6
 	f.axes(&p, area)
 	legend.draw(&p, area)
 	for _, b := range f.Bars {
@@ -93,13 +91,38 @@ func (f *Plot) draw(c vg.Canvas, face *faces) {
 	}
 }
 
-// shortened returns as much of a title as fits into a width.
-func (p *pen) shortened(title string, width vg.Length) string {
-	runes := []rune(fmt.Sprintf("%.200s", title))
-	for p.width(large, string(runes)) > width {
-		runes = append(runes[:len(runes)-2], '…')
+// title draws a whole title at the top, and returns where it ends. A long one gets several lines, and then smaller letters.
+func (p *pen) title(text string, x, width vg.Length) (bottom vg.Length) {
+	const spacing, mostHeight = 1.2, 3 * large
+	size := vg.Length(large)
+	lines := p.wrapped(size, text, width)
+	for size*vg.Length(len(lines)) > mostHeight {
+		size *= 0.9
+		lines = p.wrapped(size, text, width)
 	}
-	return string(runes)
+
+	bottom = Height - margin
+	for _, line := range lines {
+		p.text(size, x, bottom-size, line, Black)
+		bottom -= spacing * size
+	}
+	return bottom - 5
+}
+
+// word matches the text up to a place where a line may end.
+var word = regexp.MustCompile(`[^ ,]{0,30}[ ,]?`)
+
+// wrapped divides a text into lines of a width.
+func (p *pen) wrapped(size vg.Length, text string, width vg.Length) []string {
+	lines := []string{""}
+	for _, w := range word.FindAllString(text, -1) {
+		if last := len(lines) - 1; p.width(size, lines[last]+w) <= width {
+			lines[last] += w
+		} else {
+			lines = append(lines, w)
+		}
+	}
+	return lines
 }
 
 // frame is the area of the data.

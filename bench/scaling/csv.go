@@ -74,7 +74,7 @@ func (r *Record) cells() []string {
 		r.Speedup, r.Efficiency, r.Serial, r.MPixelPerS} {
 		line = append(line, cell(v))
 	}
-	for _, s := range r.Steps.list() {
+	for _, s := range r.Steps.Steps() {
 		line = append(line, cell(*s))
 	}
 	return append(line, cell(r.Imbalance), cell(r.Bytes), r.Checksum, cell(r.Ceiling), cell(r.Work))

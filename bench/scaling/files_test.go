@@ -180,7 +180,7 @@ func TestPage(t *testing.T) {
 	if strings.Contains(page, "<b>") || !strings.Contains(page, "a&lt;b&gt;.png") {
 		t.Error("a name is taken for HTML")
 	}
-	if n := strings.Count(page, "<svg"); n != 4 {
+	if n := strings.Count(page, "<svg"); n != 5 {
 		t.Errorf("%d plots", n)
 	}
 	if len(s.Warnings) == 0 || s.Model == nil {
@@ -215,7 +215,7 @@ func TestTablesFit(t *testing.T) {
 			p := &s.Points[i]
 			p.Ranks *= 256
 			p.Wall, p.Speedup, p.Imbalance, p.Bytes, p.MPixelPerS = Spread{0.0123, 0.0123, 0.0123}, 12.34, 1.23, 87<<20, 1234.5
-			for _, seconds := range p.Steps.list() {
+			for _, seconds := range p.Steps.Steps() {
 				*seconds = 12.345
 			}
 		}

@@ -26,7 +26,7 @@ func (m *Model) fitHosts(s *Study) {
 		work := stretch*p.CPU + p.typical.idleCode/float64(m.threads)/m.crowd(p.Place)
 		divided += (work - m.moving(p.Place, w) - m.Repeated*float64(p.Ranks-1)) / w / float64(len(s.Points))
 	}
-	of := func(t Term) float64 { return *base.Steps.list()[slices.Index(stepNames(), t.Name)] }
+	of := func(t Term) float64 { return *base.Steps.Steps()[slices.Index(stepNames(), t.Name)] }
 	for _, t := range m.Steps {
 		sum += of(t)
 	}

@@ -15,10 +15,10 @@ func runOf(r *job.Report) (run Run) {
 	run.Ranks, run.Wall, run.Restarts = r.Size, r.WallSeconds, r.Restarts
 	n := float64(len(r.Ranks))
 	most, sum := 0.0, 0.0
-	mean, slowest := run.steps.list(), run.slowest.list()
+	mean, slowest := run.steps.Steps(), run.slowest.Steps()
 	for _, rank := range r.Ranks {
 		seconds := Steps{rank.Seconds} // sums over threads, except for the start
-		for i, s := range seconds.list() {
+		for i, s := range seconds.Steps() {
 			a := *s
 			if s != &seconds.Start { // the threads share the start
 				a /= float64(max(1, rank.Threads))
@@ -36,7 +36,7 @@ func runOf(r *job.Report) (run Run) {
 	// A head that is a separate process reads and writes for all ranks.
 	if h := r.Head; h != nil {
 		seconds := Steps{h.Seconds}
-		for i, s := range seconds.list() {
+		for i, s := range seconds.Steps() {
 			*slowest[i] = max(*slowest[i], *s)
 		}
 		run.Bytes += h.BytesSent

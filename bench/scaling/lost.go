@@ -35,8 +35,8 @@ func (p Point) parts() []float64 {
 }
 
 func (s *Study) losses() Table {
-	t := Table{Title: "Where time is lost", Head: []string{"RANKS", "WORK", "START", "HEAD", "WAITING", "UNEVEN", "END", "SUM"}, Notes: []string{
-		"seconds of the mean rank, in the run closest to the median. It loses time at the start (logins, loading code), waiting for " +
+	t := Table{Title: "Where time is lost", Head: []string{"RANKS", "WORK", "BEFORE", "HEAD", "WAITING", "UNEVEN", "END", "SUM"}, Notes: []string{
+		"seconds of the mean rank, in the run closest to the median. It loses time before its work (logins, loading code), waiting for " +
 			"the head, waiting for other ranks or storage, through uneven shares, and at the end (last levels, writing, commit)",
 	}}
 	for _, p := range s.Points {

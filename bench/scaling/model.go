@@ -253,7 +253,7 @@ func (m *Model) fitSteps(s *Study) {
 			if codec {
 				u[len(u)-1] = w
 			}
-			y = append(y, *p.Slowest.list()[k]/m.crowd(p.Place))
+			y = append(y, *p.Slowest.Steps()[k]/m.crowd(p.Place))
 		}
 		t := Term{Name: name}
 		if t.Serial, t.Divided = fit(u, v, y); t.Divided > 0 {

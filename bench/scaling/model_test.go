@@ -90,7 +90,7 @@ func (w *world) study(ranks ...int) (*Study, []Empty) {
 		r.slowest.Compute = size * w.compute / float64(n)
 		r.slowest.Write = size * (w.writeSerial + w.writeDivided/float64(n))
 		r.Wall = w.launch + w.begin*float64(n) + size*(w.readSerial+w.writeSerial) + crowd*size*(w.readDivided+w.compute+w.writeDivided)/float64(n)
-		for _, v := range r.slowest.list() {
+		for _, v := range r.slowest.Steps() {
 			*v *= crowd
 		}
 		if n > 1 {

@@ -91,10 +91,8 @@ func (s *Study) page(svgs [][]byte) []byte {
 		switch i {
 		case 0:
 			draw(0, 2)
-		case 2:
-			draw(2, 3)
-		case 4:
-			draw(3, 4)
+		case 2, 3, 4: // steps, lost time and forecast
+			draw(i, i+1)
 		}
 	}
 	say("<p class=\"note\">%s Imbalance is the compute time of the slowest rank relative to the mean, minus 1. Moved are the bytes that ranks sent to each other.</p>\n</body>\n</html>\n",

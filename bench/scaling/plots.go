@@ -5,6 +5,8 @@ import (
 	"path"
 	"slices"
 
+	"gonum.org/v1/gonum/floats"
+
 	"halorun/bench/plots"
 	"halorun/internal/readable"
 )
@@ -23,13 +25,14 @@ func (s *Study) plots() []plot {
 	all := []plot{
 		{names[0], s.speedupCaption(), s.speedupPlot("Speed-up", measured)},
 		{names[1], s.efficiencyCaption(), s.efficiencyPlot(measured)},
-		{names[2], "The table of lost time: seconds of the mean rank, in the run closest to the median. Diamonds show the wall times of all runs.", s.timePlot()},
+		{names[2], "The table above, in the run closest to the median. Phases overlap, so their sum may exceed the wall time.", s.phasesPlot()},
+		{names[3], "The table of lost time: seconds of the mean rank, in the run closest to the median. Diamonds show the wall times of all runs.", s.timePlot()},
 	}
 	if s.Model != nil {
-		all = append(all, plot{names[3], s.speedupCaption(), s.speedupPlot("Forecast", mostForecast)})
+		all = append(all, plot{names[4], s.speedupCaption(), s.speedupPlot("Forecast", mostForecast)})
 	}
 	for _, p := range all {
-		p.Title += ": " + path.Base(s.Input) + ", " + s.opsText()
+		p.Title += fmt.Sprintf(", %s scaling: %s, %s", s.Mode, path.Base(s.Input), s.opsText())
 	}
 	return all
 }
@@ -163,7 +166,7 @@ func (s *Study) efficiencyPlot(mostRanks int) *plots.Plot {
 func partStyles() []plots.Style {
 	return []plots.Style{
 		{Name: "work", Colour: plots.Blue},
-		{Name: "start", Colour: plots.Grey},
+		{Name: "before", Colour: plots.Grey},
 		{Name: "head", Colour: plots.Vermillion, Hatch: plots.Crossed},
 		{Name: "waiting", Colour: plots.Yellow},
 		{Name: "uneven", Colour: plots.SkyBlue, Hatch: plots.Rising},
@@ -172,14 +175,36 @@ func partStyles() []plots.Style {
 }
 
 func (s *Study) timePlot() *plots.Plot {
-	f := &plots.Plot{Title: "Where time is lost", Parts: partStyles()}
+	return s.stackedPlot("Where time is lost", "time of a rank (s)", partStyles(), Point.parts)
+}
+
+// phasesPlot shows the steps of a thread as the phases of an MPI program. Ranks that read and write the files
+// themselves scatter and gather in that way.
+func (s *Study) phasesPlot() *plots.Plot {
+	styles := []plots.Style{
+		{Name: "start", Colour: plots.Grey},
+		{Name: "scatter and read", Colour: plots.SkyBlue, Hatch: plots.Rising},
+		{Name: "halo", Colour: plots.Vermillion, Hatch: plots.Crossed},
+		{Name: "compute", Colour: plots.Blue},
+		{Name: "checkpoint", Colour: plots.Yellow},
+		{Name: "gather and write", Colour: plots.Green, Hatch: plots.Upright},
+	}
+	return s.stackedPlot("Phases", "time of a thread (s)", styles, func(p Point) []float64 {
+		t := p.Steps
+		return []float64{t.Start, t.Scatter + t.Read, t.Halo, t.Compute, t.Checkpoint, t.Gather + t.Write}
+	})
+}
+
+// stackedPlot has a bar of seconds for each number of ranks, and the wall times.
+func (s *Study) stackedPlot(title, label string, styles []plots.Style, parts func(Point) []float64) *plots.Plot {
+	f := &plots.Plot{Title: title, Parts: styles}
 	wall := plots.Line{Style: plots.Style{Name: "wall time", Colour: plots.Black, Marker: plots.Diamond}}
 	most := 0.0
 	f.X = plots.Axis{Label: "number of ranks", Lo: 0.4, Hi: float64(len(s.Points)) + 0.6}
 	for i, p := range s.Points {
 		at := float64(i + 1)
-		most = max(most, p.Wall.Max)
-		f.Bars = append(f.Bars, plots.Bar{At: at, Parts: p.parts()})
+		most = max(most, p.Wall.Max, floats.Sum(parts(p)))
+		f.Bars = append(f.Bars, plots.Bar{At: at, Parts: parts(p)})
 		f.X.Ticks = append(f.X.Ticks, plots.Tick{At: at, Label: p.label()})
 		wall.X, wall.Y = append(wall.X, at), append(wall.Y, p.Wall.Median)
 		wall.Low, wall.High = append(wall.Low, p.Wall.Min), append(wall.High, p.Wall.Max)
@@ -187,7 +212,7 @@ func (s *Study) timePlot() *plots.Plot {
 			f.Notes = []string{crowded + " " + crowdedText}
 		}
 	}
-	f.Y = plots.LinearAxis("time of a rank (s)", 0, 1.02*most)
+	f.Y = plots.LinearAxis(label, 0, 1.02*most)
 	f.Lines = []plots.Line{wall}
 	return f
 }

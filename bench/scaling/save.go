@@ -84,4 +84,4 @@ func Names() []string {
 	return names
 }
 
-func plotNames() []string { return []string{"speedup", "efficiency", "time", "forecast"} }
+func plotNames() []string { return []string{"speedup", "efficiency", "phases", "time", "forecast"} }

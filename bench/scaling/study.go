@@ -148,13 +148,9 @@ func spreadOf(values []float64) Spread {
 // Steps holds the seconds in each step of a job, such as reading, computing and writing.
 type Steps struct{ rankstats.Seconds }
 
-// stepNames returns the names for the values of Steps.list.
+// stepNames returns the names for the values of Seconds.Steps.
 func stepNames() []string {
 	return []string{"start", "read", "scatter", "halo", "compute", "checkpoint", "gather", "write"}
-}
-
-func (s *Steps) list() []*float64 {
-	return []*float64{&s.Start, &s.Read, &s.Scatter, &s.Halo, &s.Compute, &s.Checkpoint, &s.Gather, &s.Write}
 }
 
 // The modes.

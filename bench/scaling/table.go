@@ -10,6 +10,7 @@ import (
 	"halorun/bench"
 	"halorun/internal/readable"
 	"halorun/job"
+	"halorun/kernels"
 )
 
 const (
@@ -64,11 +65,16 @@ func (s *Study) title() string {
 	return fmt.Sprintf("%s scaling: %s; %s", s.Mode, s.imageText(), s.opsText())
 }
 
-// opsText returns the operations, without the folders and checksums of their files. A job without
-// operations is named by its OUTPUT.
+// wordy matches the folder of a file in a parameter, and a value that kernels.Short has cut.
+var wordy = regexp.MustCompile(`(=@?)/[^=, ]*/|=[^=]*…`)
+
+// opsText returns the operations as users would type them. A job without operations is named by its OUTPUT.
 func (s *Study) opsText() string {
-	ops := regexp.MustCompile(`/[^=#]*/([^/#]*)#[0-9a-f]{64}`).ReplaceAllString(strings.Join(s.Ops, " "), "$1")
-	return cmp.Or(ops, "to "+s.output)
+	var ops []string
+	for _, op := range s.Ops {
+		ops = append(ops, wordy.ReplaceAllString(kernels.Short(op), "$1"))
+	}
+	return cmp.Or(strings.Join(ops, " "), "to "+s.output)
 }
 
 // imageText describes INPUT and OUTPUT.
@@ -181,7 +187,7 @@ func (s *Study) split() Table {
 	t.Head = append(t.Head, "WALL")
 	for _, p := range s.Points {
 		row := []string{p.label()}
-		for _, v := range p.Steps.list() {
+		for _, v := range p.Steps.Steps() {
 			row = append(row, secondsNumber(*v))
 		}
 		t.Rows = append(t.Rows, append(row, secondsNumber(p.Wall.Median)))

@@ -44,7 +44,7 @@ OWN, PEER = "#1f6feb", "#9aa4af"
 
 
 def table_of(page: str, name: str) -> str:
-    return re.split(rf"<!-- table {name}(?::.*)? -->", page)[1].split("<!-- end -->")[0].strip()
+    return page.split(f"<!-- table {name} -->")[1].split("*Measured: ")[0].strip()
 
 
 def time_ratios(table: str, peer: str) -> list[float]:

@@ -10,7 +10,7 @@ import (
 
 func TestFilterIsShortAndUsesOnlyThePromisedPackages(t *testing.T) {
 	example, err := os.ReadFile("filter/main.go")
-	if lines := bytes.Count(example, []byte("\n")); err != nil || lines > 150 {
+	if lines := bytes.Count(example, []byte("\n")); err != nil || lines > 170 {
 		t.Errorf("the example has %d lines: %v", lines, err)
 	}
 	promised := []string{"comm", "kernels", "kernels/dtype", "hostfiles", "launcher/spmd"}

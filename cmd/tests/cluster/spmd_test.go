@@ -92,6 +92,42 @@ func TestFilterEqualsConvert(t *testing.T) {
 	}
 }
 
+// A reader may give the example another kernel. Its colours are then those of conv, and alpha stays.
+func TestFilterWithOtherKernels(t *testing.T) {
+	t.Parallel()
+	example, dir := filepath.Join(harness.Root, "launcher/spmd/filter/main.go"), t.TempDir()
+	source, err := os.ReadFile(example)
+	if err != nil {
+		t.Fatal(err)
+	}
+	run := func(program string, args ...string) {
+		c := exec.CommandContext(t.Context(), program, args...)
+		c.Dir = dir
+		harness.Follow(t, c).MustExit(0)
+	}
+	convert := func(args ...string) []byte {
+		run(harness.Program(t), append([]string{"convert", "--no-history", "--overwrite"}, args...)...)
+		result, _ := os.ReadFile(filepath.Join(dir, args[1]))
+		return result
+	}
+	convert(filepath.Join(harness.Root, "testdata/coffee.png"), "in.png", "resize:90")
+
+	for conv, matrix := range map[string]string{
+		"0 1 0;1 -4 1;0 1 0": "3, 3, []float64{0, 1, 0, 1, -4, 1, 0, 1, 0}",
+		"-1 0 2":             "1, 3, []float64{-1, 0, 2}",
+		"3;0;0;-1;0;0;-1":    "7, 1, []float64{3, 0, 0, -1, 0, 0, -1}",
+	} {
+		changed := strings.Replace(string(source), "world, kernel, 8)", "world, mat.NewDense("+matrix+"), 0)", 1)
+		if err := os.WriteFile(dir+"/main.go", []byte(changed), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		run(buildProgram(t, t.TempDir(), dir+"/main.go"), "-n", "3", "in.png", "out.png")
+		if !bytes.Equal(convert("out.png", "got.pam"), convert("in.png", "want.pam", "conv:kernel="+conv)) {
+			t.Errorf("%s: the pixels differ from those of conv", conv)
+		}
+	}
+}
+
 func TestOwnProgram(t *testing.T) {
 	t.Parallel()
 	l := harness.NewLab(t, 3)

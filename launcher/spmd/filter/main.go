@@ -33,13 +33,13 @@ func main() {
 	spmd.Main(func(ctx context.Context, world *comm.World) error { return filter(ctx, world, kernel, 8) })
 }
 
-// filter convolves with a kernel of integers, and divides by 2 to the power of shift. After a loss,
-// spmd.Main calls it again on all ranks.
+// filter convolves the colours with a kernel of integers, and divides by 2 to the power of shift.
+// Alpha stays as it is. After a loss, spmd.Main calls filter again on all ranks.
 func filter(ctx context.Context, world *comm.World, kernel mat.Matrix, shift uint) (err error) {
 	rank, ranks := world.Rank(), world.Size()
 
 	// Only rank 0 has the files and the whole image.
-	whole := new(image.RGBA)
+	whole := new(image.NRGBA)
 	if rank == 0 {
 		if whole, err = read(); err != nil {
 			return err
@@ -50,6 +50,7 @@ func filter(ctx context.Context, world *comm.World, kernel mat.Matrix, shift uin
 		return err
 	}
 	shape := kernels.Shape{Width: size[0], Height: size[1], Channels: 4}
+	rowBytes := shape.RowBytes()
 
 	// A rank's tile is a run of rows. The kernel also reads a halo of rows above and below it.
 	tileOf := func(rank int) kernels.Rows {
@@ -59,13 +60,17 @@ func filter(ctx context.Context, world *comm.World, kernel mat.Matrix, shift uin
 	if err != nil {
 		return err
 	}
-	tile, rowBytes := tileOf(rank), shape.RowBytes()
-	halo := tile.Lo - op.InRows(tile).Lo
+	tile := tileOf(rank)
+	withHalos := op.InRows(tile)
+	halo := tile.Lo - withHalos.Lo
 	if ranks > 1 && shape.Height/ranks < halo {
 		return fmt.Errorf("the image has too few rows for %d ranks", ranks)
 	}
-	pixels := make([]byte, op.InRows(tile).Len()*rowBytes)
-	rows, own := slices.Collect(slices.Chunk(pixels, rowBytes)), pixels[halo*rowBytes:][:tile.Len()*rowBytes]
+	pixels := make([]byte, withHalos.Len()*rowBytes)
+	own := pixels[halo*rowBytes : len(pixels)-halo*rowBytes]
+	result := make([]byte, len(own))
+	rowsIn := func(b []byte) [][]byte { return slices.Collect(slices.Chunk(b, rowBytes)) }
+	rows := rowsIn(pixels)
 
 	// Scatter the tiles, unless there is a checkpoint.
 	var parts [][]byte
@@ -82,16 +87,17 @@ func filter(ctx context.Context, world *comm.World, kernel mat.Matrix, shift uin
 	copy(own, saved)
 
 	stage := kernels.Stage{Steps: []kernels.Step{{Op: op, In: shape, Out: shape}}, In: shape, Out: shape}
-	lend := func(y int) []byte { return rows[y-tile.Lo+halo] }
-	result := make([]byte, len(own))
+	rowAt := func(y int) []byte { return rows[y-withHalos.Lo] }
 	for first := pass; pass < *passes; pass++ {
 		if err := exchangeHalos(ctx, world, rows, halo); err != nil {
 			return err
 		}
-		if err := kernels.NewPipelineOver(stage, lend).Run(tile, slices.Collect(slices.Chunk(result, rowBytes))); err != nil {
+		if err := kernels.NewPipelineOver(stage, rowAt).Run(tile, rowsIn(result)); err != nil {
 			return err
 		}
-		copy(own, result)
+		for i := 0; i < len(own); i += 4 {
+			copy(own[i:i+3], result[i:]) // red, green and blue
+		}
 		if err := spmd.Save(ctx, pass+1, own); err != nil {
 			return err
 		}
@@ -110,22 +116,33 @@ func filter(ctx context.Context, world *comm.World, kernel mat.Matrix, shift uin
 	return os.WriteFile(flag.Arg(1), file.Bytes(), 0o666)
 }
 
-// exchangeHalos fills the first and the last rows with those of the neighbours.
-func exchangeHalos(ctx context.Context, world *comm.World, rows [][]byte, halo int) (err error) {
+// exchangeHalos sends the edges of a tile to the neighbours, and gets their edges as its halos.
+func exchangeHalos(ctx context.Context, world *comm.World, rows [][]byte, halo int) error {
+	type swap struct {
+		peer       int
+		edge, halo [][]byte
+	}
 	rank, end := world.Rank(), len(rows)-halo
-	for _, down := range []bool{rank%2 == 0, rank%2 == 1} { // so all pairs swap at once
-		peer, edge, theirs := rank-1, rows[halo:2*halo], rows[:halo]
-		if down {
-			peer, edge, theirs = rank+1, rows[end-halo:end], rows[end:]
+	above := swap{peer: rank - 1, edge: rows[halo : 2*halo], halo: rows[:halo]}
+	below := swap{peer: rank + 1, edge: rows[end-halo : end], halo: rows[end:]}
+
+	// The pairs 0-1, 2-3, … swap at the same time, and then the pairs 1-2, 3-4, …
+	order := []swap{below, above}
+	if rank%2 == 1 {
+		order = []swap{above, below}
+	}
+	for _, s := range order {
+		if s.peer < 0 || s.peer == world.Size() {
+			continue // the kernel mirrors the rows at the image's edge
 		}
-		if peer >= 0 && peer < world.Size() && err == nil {
-			_, err = world.Sendrecv(ctx, peer, 0, edge, peer, 0, theirs)
+		if _, err := world.Sendrecv(ctx, s.peer, 0, s.edge, s.peer, 0, s.halo); err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
 }
 
-func read() (*image.RGBA, error) {
+func read() (*image.NRGBA, error) {
 	if flag.NArg() != 2 {
 		return nil, errors.New("name a JPEG or PNG, and the PNG to write")
 	}
@@ -137,7 +154,7 @@ func read() (*image.RGBA, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", flag.Arg(0), err)
 	}
-	rgba := image.NewRGBA(decoded.Bounds())
-	draw.Draw(rgba, rgba.Rect, decoded, rgba.Rect.Min, draw.Src)
-	return rgba, nil
+	whole := image.NewNRGBA(decoded.Bounds())
+	draw.Draw(whole, whole.Rect, decoded, whole.Rect.Min, draw.Src)
+	return whole, nil
 }

@@ -58,7 +58,7 @@ test: build ## run the main tests, with Go alone
 # These tests compare files with what the declarations give. With HALORUN_UPDATE they write them.
 generate: build ## write the reference and the schemas again, and pin the checksums of new outputs
 	@HALORUN_UPDATE=1 $(TEST) "; 'git diff' shows what has changed" -count=1 -vet=off -ldflags='-s -w' \
-		-run '^Test(Reference|Schema|OpenAPIListsAllFormats|PinnedOutputs)$$' ./cmd/halorun ./cmd/internal/server ./job
+		-run '^Test(Reference|IndexOfManual|Schema|OpenAPIListsAllFormats|PinnedOutputs)$$' ./cmd/halorun ./cmd/internal/server ./job
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "%-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)

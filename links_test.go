@@ -22,7 +22,7 @@ func TestLinks(t *testing.T) {
 		return false
 	}
 	var pages []string
-	for _, pattern := range []string{"*.md", "*/*.md", "docs/*/*.md", "docs/*/*/*.md"} {
+	for _, pattern := range []string{"*.md", "*/*.md", "docs/*/*.md", "docs/*/*/*.md", "packaging/*/*.md"} {
 		found, _ := filepath.Glob(pattern)
 		pages = append(pages, found...)
 	}

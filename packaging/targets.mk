@@ -21,7 +21,7 @@ install: ## install the programs and their manual under PREFIX
 	$(foreach name,$(FOR_HOSTS),install -m 755 $(BIN)-$(name) "$(TO)"/bin/halorun-$(name) &&) true
 	install -m 644 LICENSE "$(TO)"/share/doc/halorun/copyright
 	install -m 644 $(BIN)$(SUFFIX).notices "$(TO)"/share/doc/halorun/THIRD-PARTY-NOTICES
-	install -m 755 packaging/azure/* "$(TO)"/share/halorun/azure
+	install -m 755 packaging/azure/azure-* "$(TO)"/share/halorun/azure
 	install -d "$(TO)"/share/man/man1 "$(TO)"/share/bash-completion/completions \
 		"$(TO)"/share/zsh/site-functions "$(TO)"/share/fish/vendor_completions.d
 	"$(abspath $(BIN))" man > "$(TO)"/share/man/man1/halorun.1
@@ -33,7 +33,7 @@ uninstall: ## remove the installed files
 	cd "$(TO)" && rm -f bin/halorun bin/halorun-rank bin/halorun-codec share/man/man1/halorun.1 \
 		share/bash-completion/completions/halorun share/zsh/site-functions/_halorun \
 		share/fish/vendor_completions.d/halorun.fish share/doc/halorun/copyright share/doc/halorun/THIRD-PARTY-NOTICES \
-		$(FOR_HOSTS:%=bin/halorun-%) $(patsubst packaging/%,share/halorun/%,$(wildcard packaging/azure/*))
+		$(FOR_HOSTS:%=bin/halorun-%) $(patsubst packaging/%,share/halorun/%,$(wildcard packaging/azure/azure-*))
 
 # Programs for all architectures, in one folder, so that a job can send each host its own.
 dist: build ## build the programs for all ARCHS

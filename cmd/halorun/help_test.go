@@ -152,6 +152,8 @@ func TestSearchOfHelp(t *testing.T) {
 		"split channels": "--bands", "convert to 8 bits": "--depth 8", "keep 16bit": "halorun convert", "binarize": "threshold", "remove gps": "--strip",
 		"distance transform": "distance:", "expand labels": "gives=label", "buffer": "gives=label", "clear border": "edge=drop",
 		"signed distance": "b1-inner", "hausdorff": "halorun measure", "sieve": "min-area", "flat field": "f=flat.tif", "color negative": "invert",
+		"scatter": "glossary.md", "fault tolerance": "failures.md", "upload": "az://", "snakemake": "scripts.md", "own kernel": "conv:",
+		"feature extraction": "halorun measure", "object recognition": "python:",
 		"gdal2tiles": "--format xyz", "largest object": "largest=", "fill holes": "edge=drop", "tissue cores": "--patches fields", "clip fields": "--patches fields",
 	} {
 		for _, command := range []string{"help", "ops"} {
@@ -163,6 +165,13 @@ func TestSearchOfHelp(t *testing.T) {
 				t.Errorf("%s %s: %v, want %s in\n%s", command, words, err, want, got)
 			}
 		}
+	}
+}
+
+func TestSearchBeginsWithWholeWords(t *testing.T) {
+	got, _ := answer("help halo")
+	if !strings.HasPrefix(got, "The term 'halo'") || strings.Contains(got, "draws no text") {
+		t.Errorf("help halo:\n%s", got)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"halorun/cmd/halorun/cmdline"
+	"halorun/cmd/halorun/rulebook"
 	"halorun/internal/spelling"
 	"halorun/kernels"
 )
@@ -17,26 +18,37 @@ import (
 const mostFound = 6
 
 // fillers are words that say nothing about a task.
-var fillers = strings.Fields("a an and do for from how i image images in into it make my of on or the to with")
+var fillers = strings.Fields("a an and do for from halorun how i image images in into it make my of on or the to with")
 
-// search returns the translation of a query, and the tasks, operations, flags and commands whose
-// texts have most of its words, or "".
+// hit is an answer to a search. whole counts the words of the query that it has as they were typed.
+type hit struct {
+	text  string
+	whole int
+}
+
+// search returns the translation of a query, and the tasks, operations, flags, commands and parts of the manual
+// whose texts have most of its words, or "". Whole words come first.
 func search(app *cli.App, query string) string {
-	words := slices.DeleteFunc(wordsOf(query), func(w string) bool { return slices.Contains(fillers, w) })
-	var found []string
+	words := wordsOf(query)
+	var found []hit
 	best := (len(words) + 1) / 2 // fewer words match by chance
 	offer := func(text string, write func(*cmdline.Screen)) {
-		score := matches(words, wordsOf(text))
+		has := wordsOf(text)
+		score, whole := matches(words, has)
 		if score == 0 || score < best {
 			return
 		}
 		if score > best {
 			found, best = nil, score
 		}
+		if slices.Equal(has, words) { // a term or a heading
+			whole++
+		}
 		var s cmdline.Screen
 		write(&s)
-		found = append(found, s.String())
+		found = append(found, hit{s.String(), whole})
 	}
+
 	for _, task := range howTos() {
 		offer(task.Meaning, func(s *cmdline.Screen) {
 			s.Wrapped("", task.Meaning+":")
@@ -58,7 +70,19 @@ func search(app *cli.App, query string) string {
 	for path, c := range cmdline.Commands(app) {
 		offer(path+" "+c.Usage, func(s *cmdline.Screen) { s.Wrapped("", "Command 'halorun "+path+"': "+c.Usage) })
 	}
-	return strings.Join(append(translate(query), found[:min(len(found), mostFound)]...), "\n")
+	for _, e := range rulebook.Index() {
+		offer(e.Words, func(s *cmdline.Screen) {
+			s.Wrapped("", e.Text)
+			s.Linef("  %s", e.Page)
+		})
+	}
+
+	slices.SortStableFunc(found, func(a, b hit) int { return b.whole - a.whole })
+	answers := translate(query)
+	for _, h := range found[:min(len(found), mostFound)] {
+		answers = append(answers, h.text)
+	}
+	return strings.Join(answers, "\n")
 }
 
 // translate returns what Halorun has for a query that is a word of another program, perhaps with a
@@ -97,22 +121,26 @@ func meaning(words []string, d kernels.Definition) (text string) {
 
 var wordPattern = regexp.MustCompile(`[a-z]+|[0-9]+`)
 
-// wordsOf splits text into words and numbers, in British spelling.
+// wordsOf splits text into words and numbers, in British spelling, without fillers.
 func wordsOf(text string) []string {
-	return wordPattern.FindAllString(strings.ReplaceAll(strings.ToLower(text), "color", "colour"), -1)
+	words := wordPattern.FindAllString(strings.ReplaceAll(strings.ToLower(text), "color", "colour"), -1)
+	return slices.DeleteFunc(words, func(w string) bool { return slices.Contains(fillers, w) })
 }
 
-// matches counts the words that are in text, with any ending.
-func matches(words, text []string) (n int) {
+// matches counts the words that are in text with any ending, and those that are there as they are, or as a plural.
+func matches(words, text []string) (n, whole int) {
 	const stem = 4 // letters; shorter words begin too many others
 	for _, w := range words {
-		same := func(t string) bool {
+		isWhole := func(t string) bool { return t == w || min(w, t)+"s" == max(w, t) }
+		sharesStem := func(t string) bool {
 			short, long := min(w, t), max(w, t)
-			return short == long || short+"s" == long || len(short) >= stem && strings.HasPrefix(long, short) && len(long)-len(short) <= len("ation")
+			return len(short) >= stem && strings.HasPrefix(long, short) && len(long)-len(short) <= len("ation")
 		}
-		if slices.ContainsFunc(text, same) {
+		if slices.ContainsFunc(text, isWhole) {
+			n, whole = n+1, whole+1
+		} else if slices.ContainsFunc(text, sharesStem) {
 			n++
 		}
 	}
-	return n
+	return n, whole
 }

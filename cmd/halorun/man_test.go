@@ -280,3 +280,41 @@ func asSentence(text string) string { return escapeMarkdown(strings.ToUpper(text
 var markdownSigns = regexp.MustCompile("[\\\\`*_<>[\\]|#]")
 
 func escapeMarkdown(text string) string { return markdownSigns.ReplaceAllString(text, `\$0`) }
+
+// 'halorun help' finds the terms of today's glossary, and the headings of today's manual.
+func TestIndexOfManual(t *testing.T) {
+	term, heading := regexp.MustCompile(`(?m)^\| (.*) \| ([A-Z].*) \|$`), regexp.MustCompile(`(?m)^#+ (.*)$`)
+	fenced, link := regexp.MustCompile("(?s)```.*?```"), regexp.MustCompile(`\[([^]]*)\]\([^)]*\)`)
+	read := func(path string) string {
+		b, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return link.ReplaceAllString(strings.ReplaceAll(fenced.ReplaceAllString(string(b), ""), "`", ""), "$1")
+	}
+
+	want := ""
+	for _, m := range term.FindAllStringSubmatch(read("../../docs/glossary.md"), -1) {
+		want += fmt.Sprintf("%s\tThe term '%[1]s': %s\tdocs/glossary.md\n", m[1], m[2])
+	}
+	upper, _ := filepath.Glob("../../docs/*.md")
+	lower, _ := filepath.Glob("../../docs/*/*.md")
+	for _, path := range append(upper, lower...) {
+		if regexp.MustCompile(`reference|contributing|benchmarks`).MatchString(path) {
+			continue
+		}
+		for _, m := range heading.FindAllStringSubmatch(read(path), -1) {
+			want += fmt.Sprintf("%s\tIn the manual, '%[1]s':\t%s\n", m[1], strings.TrimPrefix(path, "../../"))
+		}
+	}
+
+	const file = "rulebook/index.tsv"
+	if os.Getenv("HALORUN_UPDATE") != "" {
+		if err := os.WriteFile(file, []byte(want), 0o666); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got, _ := os.ReadFile(file); string(got) != want {
+		t.Errorf("%s is out of date; run 'make generate'", file)
+	}
+}

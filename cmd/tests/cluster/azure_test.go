@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -38,7 +39,7 @@ func newAzureLab(t *testing.T, machines int) *harness.Lab {
 	return l
 }
 
-// TestPagesOnAzure follows docs/hosts/cloud.md, and runs the commands in the sample hostfiles.
+// TestPagesOnAzure follows docs/hosts/cloud.md and packaging/azure/README.md, and runs the commands in the sample hostfiles.
 func TestPagesOnAzure(t *testing.T) {
 	t.Parallel()
 	l := newAzureLab(t, 4)
@@ -51,6 +52,8 @@ func TestPagesOnAzure(t *testing.T) {
 		t.Fatal(err)
 	}
 	sections := sessions(t, "../../../docs/hosts/cloud.md")
+	at := slices.IndexFunc(sections, func(s session) bool { return s.section == "Scale sets" })
+	sections = slices.Insert(sections, at, sessions(t, "../../../packaging/azure/README.md")...)
 	for i, s := range sections {
 		if s.section == "Add a scale set" {
 			sections[i].steps = append(s.steps,

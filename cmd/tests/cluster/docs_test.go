@@ -152,6 +152,12 @@ func TestPages(t *testing.T) {
 			if page == "microscopy" || page == "radiology" || page == "maps" {
 				s.steps = append(guideInputs(t, page), s.steps...)
 			}
+			if page == "guide" { // the cluster has no clone
+				filter := buildProgram(t, l.Dir, "halorun/launcher/spmd/filter")
+				for i := range s.steps {
+					s.steps[i].command = strings.Replace(s.steps[i].command, "go run ./launcher/spmd/filter", filter, 1)
+				}
+			}
 			if page == "microscopy" {
 				s.steps = append([]step{cacheFonts}, s.steps...)
 			}

@@ -3,6 +3,7 @@ package job
 import (
 	"cmp"
 	"path"
+	"strings"
 
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
@@ -68,7 +69,8 @@ func (o *Request) withFormat() (r recipe.Recipe, err error) {
 		r.Format, err = r.FormatFor(r.Format, resultPath(o))
 	}
 	if f := raster.Named(r.Format); f.Folder && o.Output == "-" {
-		return r, optionErrorf("format", "%s consists of many files and cannot be written to stdout; name OUTPUT, such as image.%s", f.Title, f.Extension())
+		return r, optionErrorf("format", "%s consists of many files and cannot be written to stdout; name OUTPUT, such as %s",
+			f.Title, strings.TrimSuffix("image."+f.Extension(), "."))
 	}
 	if err = cmp.Or(err, r.Check()); err != nil {
 		err = &OptionError{Err: err}

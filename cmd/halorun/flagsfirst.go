@@ -68,7 +68,7 @@ var reportingCommands = []string{"convert", "run", "measure", "index"}
 
 type mistakeKey struct{}
 
-// wrongValueOf returns the first wrong value of a flag or a variable, which the command has not got.
+// wrongValueOf returns the first wrong value of a flag or a variable. That value was removed from the arguments.
 func wrongValueOf(c *cli.Context) error {
 	err, _ := c.Context.Value(mistakeKey{}).(error)
 	return err

@@ -22,8 +22,12 @@ func formatRow(f *raster.Format) cmdline.Row {
 	w := f.Writes
 	writes := w.Doc + when(w.Alpha, "; also with alpha") + when(len(w.Compressions) > 0, "; --compression "+w.CompressionSyntax()) +
 		when(w.MaxSide > 0, fmt.Sprintf("; at most %d pixels a side", w.MaxSide))
+	names := "." + strings.Join(f.AllExtensions(), ", .")
+	if f.IsBare() {
+		names = f.Name
+	}
 	return cmdline.Row{
-		What:    "." + strings.Join(f.AllExtensions(), ", ."),
+		What:    names,
 		Meaning: f.Title + when(f.Reads.Doc != "", ". Read: "+f.Reads.Doc) + when(w.Doc != "", ". Written: "+writes),
 	}
 }

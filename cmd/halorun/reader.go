@@ -127,7 +127,7 @@ func readerOf(c *cli.Context, store anywhere.Store, input *string) (*worker.Read
 			if !needsWarpForWeb(c, store, *input) {
 				return nil, nil
 			}
-			name, kind = "gdal", "a map in another CRS than Web Mercator"
+			name, kind = "gdal", "a map that is not north-up in Web Mercator"
 		}
 	}
 	r, err := worker.NewReader(name)

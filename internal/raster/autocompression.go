@@ -42,6 +42,9 @@ func (o Output) StillTrue(read notice.List) notice.List {
 	if o.Format == NoImage {
 		return read.Without(notice.Tags)
 	}
+	if o.Writes().WebMap { // its tiles have only colours and alpha
+		return read.Without(notice.Outside).Without(notice.Palette)
+	}
 	if o.ZeroesMissing {
 		return read.Without(notice.Outside)
 	}

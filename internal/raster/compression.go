@@ -92,7 +92,7 @@ func ParseCompression(format, s string) (name string, level int, err error) {
 }
 
 func (f *Format) withArticle() string {
-	if strings.IndexAny(f.Title, "AEIO") == 0 {
+	if strings.IndexAny(f.Title, "AEIOX") == 0 {
 		return "an " + f.Title
 	}
 	return "a " + f.Title

@@ -15,6 +15,7 @@ import (
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/raster/source"
 	"halorun/internal/raster/view"
+	"halorun/internal/samples"
 	"halorun/internal/worker"
 )
 
@@ -204,7 +205,11 @@ func (s *Stack) chooseGrid() error {
 		return err
 	}
 	if o.ForWeb && NeedsWarpForWeb(own.Image) {
-		return s.warp(o.warpOnto(grid.Window(area), o.Nodata))
+		to := o.warpOnto(grid.Window(area), o.Nodata)
+		if o.Nodata == samples.None { // the reader drops the value, and its mask of the outside must count
+			o.Nodata = ""
+		}
+		return s.warp(to)
 	}
 	if o.Reader.Warps() && needsWarp(own, grid) {
 		return s.warp(o.warpOnto(grid, o.Nodata))

@@ -124,7 +124,7 @@ func (t Tiling) FormatFor(chosen, name string) (format string, err error) {
 func (o Output) NameNotices(name string) notice.List {
 	base, own := filepath.Base(name), Named(o.Format)
 	switch named := ByExtension(base); {
-	case named.Name == "", named.Family != "" && named.Family == own.Family:
+	case named.Name == "", own.IsBare(), named.Family != "" && named.Family == own.Family:
 		return nil
 	case named != ByExtension("x."+own.Extension()) && !own.Fits(extension(base)):
 		return notice.List{notice.Of("%s is written as %s, although its name says %s", base, own.Title, named.Title).

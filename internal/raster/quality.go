@@ -73,5 +73,8 @@ func ParseSubsampling(s string) (string, error) {
 // UsesJPEG reports whether the file or its tiles are JPEGs.
 func (o Output) UsesJPEG() bool { return cmp.Or(o.Compression, o.Writes().Usual, o.Format) == "jpeg" }
 
-// HasQuality reports whether Quality has an effect. In a format that has a quality, the default compression uses it.
-func (o Output) HasQuality() bool { return o.UsesJPEG() || o.Writes().Quality && o.Compression == "" }
+// HasQuality reports whether Quality has an effect. In a format that has a quality, the default compression uses it,
+// unless that is PNG.
+func (o Output) HasQuality() bool {
+	return o.UsesJPEG() || o.Writes().Quality && o.Compression == "" && o.Writes().Usual != "png"
+}

@@ -90,15 +90,23 @@ func (s *Stack) webGrid(own view.Grid, in Info) (world view.Grid, area image.Rec
 			"or assign a CRS and a geotransform, as with gdal_translate")
 	}
 	pixels := math.Hypot(float64(own.Width), float64(own.Height))
+	onGround, goesRound := groundPixel(own.Image), false
 	if NeedsWarpForWeb(own.Image) {
 		if own, err = s.onWebCRS(own); err != nil {
 			return world, area, err
 		}
+		goesRound = own.Image.Transform()[0]*float64(own.Width) > 0.98*2*halfWorld
 	}
 
 	// As in GDAL, the diagonal keeps its number of pixels.
 	t := own.Image.Transform()
 	pixel := math.Hypot(t[0]*float64(own.Width), min(math.Abs(t[4])*float64(own.Height), 2*halfWorld)) / pixels
+	if goesRound { // a small map across 180° or a pole has no such diagonal
+		middle := (min(t[5], halfWorld) + max(t[5]+t[4]*float64(own.Height), -halfWorld)) / 2
+		if local := onGround * math.Cosh(middle*math.Pi/halfWorld); local < pixel/2 {
+			pixel = local
+		}
+	}
 	zoom := nearestZoom(pixel)
 	if o.Zoom.Given {
 		zoom = o.Zoom.Last
@@ -107,6 +115,9 @@ func (s *Stack) webGrid(own view.Grid, in Info) (world view.Grid, area image.Rec
 	placing, _, err := own.PlaceOn(world, "")
 	area = placing.Area(own.Width, own.Height)
 	area.Max = image.Pt(max(area.Max.X, area.Min.X+1), max(area.Max.Y, area.Min.Y+1))
+	if goesRound { // the reader has tried only some points near 180°
+		area.Min.X, area.Max.X = 0, world.Width
+	}
 	if area.Min.X < -1 || area.Max.X > world.Width+1 {
 		s.notices.Addf("the part of the map beyond 180° of longitude is left out")
 	}
@@ -126,15 +137,21 @@ func (s *Stack) webGrid(own view.Grid, in Info) (world view.Grid, area image.Rec
 	return world, area, err
 }
 
+// groundPixel returns the width of a map's pixel in metres; for degrees, that at the equator.
+func groundPixel(m metadata.Image) float64 {
+	const metresPerDegree = halfWorld / 180
+	t := m.Transform()
+	return math.Hypot(t[0], t[3]) * cmp.Or(m.Ground.Metres, m.Ground.Degrees*metresPerDegree, 1)
+}
+
 // onWebCRS returns the grid that covers a map in WebCRS, with much finer pixels than it has.
 func (s *Stack) onWebCRS(own view.Grid) (view.Grid, error) {
 	if !s.options.Reader.Warps() || s.file.isList() {
 		return own, notice.Errorf("it is not north-up in %s, so GDAL must reproject it; add option reader=gdal, "+
 			"and for several files option grid=%[1]s,SIZE", WebCRS)
 	}
-	const metresPerDegree, finer = halfWorld / 180, 8
-	t, ground := own.Image.Transform(), own.Image.Ground
-	pixel := math.Hypot(t[0], t[3]) * cmp.Or(ground.Metres, ground.Degrees*metresPerDegree, 1) / finer
+	const finer = 8
+	pixel := groundPixel(own.Image) / finer
 	trial := &Stack{file: s.file, options: s.options, name: s.name}
 	if err := trial.warp(worker.Warp{CRS: WebCRS, Transform: []float64{0, pixel, 0, 0, 0, -pixel}}); err != nil {
 		return own, err

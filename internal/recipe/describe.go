@@ -349,7 +349,7 @@ func (d *draft) addNotices() {
 		read.Levels = 0 // a patch needs no notice that it lacks levels
 	}
 	if f := raster.Named(d.Format); f.Writes.WebMap { // the names of its tiles give the place
-		read.Meta.Geo, read.OnGrid, read.Levels = nil, nil, 0
+		read.Meta.Geo, read.Meta.Rest, read.OnGrid, read.Levels = nil, nil, nil, 0
 	} else if f.IsBare() && d.BaseURL == "" {
 		p.Input.Notices.Add(notice.Of("viewers need the address of the tiles").Use("base-url=URL", "{} writes it into info.json"))
 	}

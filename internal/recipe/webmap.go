@@ -52,8 +52,8 @@ func parseBaseURL(s string) (string, error) {
 func (d *draft) fitToWebMap() error {
 	p, last := d.p, d.last()
 	if t := last.OutPixel.Type; t != dtype.Uint8 {
-		return notice.Errorf("the tiles of a web map have 8 bits, but the result is %v; add option scale=auto or option scale=MIN,MAX, "+
-			"or end with colormap or cast:uint8", t)
+		return notice.Errorf("the tiles of a web map have 8 bits, but the result is %v; end with colormap or cast:uint8,from=MIN,to=MAX, "+
+			"or add option scale=auto if no operation changes the type", t)
 	}
 	place := metadata.Identity
 	if t := p.Input.Transform(); t != nil {
@@ -72,7 +72,7 @@ func (d *draft) fitToWebMap() error {
 	d.web = pyramid.WebMap{Area: area, First: min(zooms.First, zoom), Last: zoom}
 	tiles := d.web.Tiles(0)
 	before, after := area.Min.Sub(tiles.Min.Mul(pyramid.MapTile)), tiles.Max.Mul(pyramid.MapTile).Sub(area.Max)
-	if before.Add(after) == (image.Point{}) { // so that the result can have missing pixels, as its levels will
+	if before.Add(after) == (image.Point{}) { // a row of empty tiles gives the result the alpha or nodata that its levels need
 		after.Y = pyramid.MapTile
 	}
 	border := fmt.Sprintf("border:left=%d,top=%d,right=%d,bottom=%d", before.X, before.Y, after.X, after.Y)

@@ -7,9 +7,11 @@ import (
 	"io/fs"
 	"iter"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"unicode/utf8"
 
@@ -337,6 +339,11 @@ func (l *Lister) out(in source) (string, *Clash) {
 		out = cmp.Or(l.parts[in.Source], out)
 	} else if kept := l.outputs.Path(l.inputs.At(self).earlier); kept != "" {
 		out = l.keptName(in, out, kept)
+	}
+	if beside := strings.TrimSuffix(in.In, path.Ext(in.In)); raster.Named(p.format).IsBare() && p.named && beside != in.In {
+		if st, err := os.Stat(beside); err == nil && st.IsDir() && path.Base(out) == path.Base(beside) { // its images go there
+			out = l.alternativeName(in, beside)
+		}
 	}
 	switch other := l.owner(out, in.In); {
 	case l.outputs.Get(l.Spelled(out)).owner == self && in.Polygon != "":

@@ -27,7 +27,7 @@ func (m *Image) Tile(b pyramid.Chunk) string {
 // DZI is the Scheme of Deep Zoom.
 type DZI struct{}
 
-// It uses these names for NAME.dzi and NAME_files.
+// DZI uses these names for NAME.dzi and NAME_files.
 const Description, TileFolder = "picture.dzi", "files"
 
 func (DZI) layout(o Output) pyramid.Layout {

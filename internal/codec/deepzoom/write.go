@@ -69,7 +69,8 @@ func (w *Writer) Encode(dst []byte, sizes []uint32, _ pyramid.Chunk, rows [][]by
 	start, form := len(dst), w.formOf(rows, len(rows))
 	if w.layout.Margins != nil {
 		pixels, alpha := w.mapTile(rows)
-		if sizes[0] = 0; pixels == nil {
+		if pixels == nil {
+			sizes[0] = 0
 			return dst, nil
 		}
 		rows, form.alpha = rowbuf.In(pixels, pyramid.MapTile, len(pixels)/pyramid.MapTile), alpha

@@ -18,7 +18,7 @@ gdal.UseExceptions()
 
 
 def halorun(line: str) -> subprocess.CompletedProcess[str]:
-    words = [PROGRAM, "convert", "--overwrite", "--oversubscribe", "--format", "xyz", *line.split()]
+    words = [PROGRAM, "convert", "--overwrite", "--oversubscribe", "--python", sys.executable, "--format", "xyz", *line.split()]
     return subprocess.run(words, capture_output=True, text=True, check=False)
 
 
@@ -85,7 +85,33 @@ def edges_and_refusals() -> None:
         assert done.returncode != 0 and remedy in done.stderr and done.stderr.count("\n") == 1, f"{line}: {done.stderr}"
 
 
+def reprojected() -> None:
+    def flat_map(crs: str, transform: list[float], width: int, height: int) -> None:
+        file = gdal.GetDriverByName("GTiff").Create("map.tif", width, height, 1)
+        file.SetGeoTransform(transform)
+        file.SetProjection(crs)
+        file.GetRasterBand(1).Fill(50)
+
+    flat_map("EPSG:32760", [700000, 2400, 0, 8200000, 0, -2400], 100, 60)  # Fiji, across 180°
+    usual = tiles("map.tif out/")
+    assert {name.rsplit("/", 1)[0] for name in usual if name >= "6"} == {"6/0", "6/63"}, list(usual)
+    assert tiles("--nodata none map.tif out/") == usual
+    flat_map("EPSG:4326", [0, 0.5, 0, 90, 0, -0.5], 720, 360)
+    for name in tiles("map.tif out/"):
+        assert numpy.array(Image.open("out/" + name).convert("LA"))[..., 1].all(), f"{name} has a seam"
+
+
+def cover_beside_pages() -> None:
+    Path("scans/a").mkdir(parents=True)
+    for name in "scans/a.png", "scans/a/page.png":
+        Image.new("L", (9, 9)).save(name)
+    subprocess.run([PROGRAM, "convert", "--quiet", "--format", "iiif", "scans/", "site/"], check=True)
+    assert sorted(map(str, Path("site").rglob("info.json"))) == ["site/a.png/info.json", "site/a/page/info.json"]
+
+
 with tempfile.TemporaryDirectory() as folder:
     os.chdir(folder)
     levels()
     edges_and_refusals()
+    reprojected()
+    cover_beside_pages()

@@ -23,7 +23,7 @@ func removeAttempts(ctx context.Context, r *run, own *jobs.Job) {
 		if old.ID == r.report.Job || old.Output != own.Output || old.Foreign {
 			continue
 		}
-		isSame := old.Input == own.Input && slices.Equal(normalised(old.Ops), normalised(own.Ops)) && len(changes(rec.settingsOf(old), r.Settings())) == 0
+		isSame := isSameJob(own, old) && len(changes(rec.settingsOf(old), r.Settings())) == 0
 		if isSame && r.place().Remove(ctx, old.ID) == nil {
 			continue
 		}

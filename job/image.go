@@ -278,7 +278,7 @@ func (j *imageJob) end(ctx context.Context, err error) error {
 	if err == nil && j.out.target != nil {
 		input, _ := j.recordedInput() // the job has read it
 		output, _ := storage.Abs(j.Output)
-		removeAttempts(ctx, j.run, &jobs.Job{Input: input, Output: output, Ops: j.img.Ops})
+		removeAttempts(ctx, j.run, &jobs.Job{Input: input, Output: output, Ops: j.img.Ops, Sent: j.sent.Sums()})
 	}
 	return err
 }

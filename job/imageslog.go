@@ -48,7 +48,7 @@ func createImagesLog(ctx context.Context, name string) (*imagesLog, error) {
 	if name == "" {
 		return nil, nil
 	}
-	if err := files.MountAt(filepath.Dir(name)).CheckAmends(); err != nil {
+	if err := files.MountAt(filepath.Dir(name)).CheckAmends(); err != nil && !files.IsStream(name) && !files.IsRedirected(name) {
 		return nil, &sink.Error{Name: name, Err: err}
 	}
 	file, stop, err := files.Create(ctx, name)

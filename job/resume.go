@@ -247,14 +247,24 @@ func (rec *jobRecord) warnf(format string, args ...any) {
 	rec.Log.Warn(messages.OneLine(fmt.Sprintf(format, args...)))
 }
 
+func haveSameFiles(a, b *jobs.Job) bool {
+	return a.Input == b.Input && a.Output == b.Output && a.Index == b.Index
+}
+
+func haveSameOps(a, b *jobs.Job) bool {
+	return haveSameFiles(a, b) && slices.Equal(normalised(a.Ops), normalised(b.Ops))
+}
+
+func isSameJob(own, old *jobs.Job) bool {
+	return haveSameOps(own, old) && own.Sent.Since(old.Sent) == ""
+}
+
 // earlierJob returns the job to continue, or nil if there is none.
 func (rec *jobRecord) earlierJob(ctx context.Context) (*jobs.Job, error) {
-	sameFiles := func(j *jobs.Job) bool {
-		return j.Input == rec.job.Input && j.Output == rec.job.Output && j.Index == rec.job.Index
-	}
+	sameFiles := func(j *jobs.Job) bool { return haveSameFiles(rec.job, j) }
 	ops := normalised(rec.job.Ops)
-	sameOps := func(j *jobs.Job) bool { return sameFiles(j) && slices.Equal(normalised(j.Ops), ops) }
-	same := func(j *jobs.Job) bool { return sameOps(j) && rec.job.Sent.Since(j.Sent) == "" }
+	sameOps := func(j *jobs.Job) bool { return haveSameOps(rec.job, j) }
+	same := func(j *jobs.Job) bool { return isSameJob(rec.job, j) }
 	root := rec.Checkpoint.Root
 	if id := rec.Checkpoint.ID; id != "" {
 		old, err := rec.place().Load(ctx, id)

@@ -158,7 +158,7 @@ func (d nearLabels) scratchBytes(Shape) int64 {
 // Bind implements Op. Each row counts as a plane of a volume.
 func (d nearLabels) Bind(in Shape) Applier {
 	a := &nearLabelsApplier{d, d.newWindow(), in.Height}
-	a.volume = distance.NewVolume(d.rule, 1)
+	a.forget()
 	return a
 }
 
@@ -167,6 +167,9 @@ type nearLabelsApplier struct {
 	markedWindow
 	height int
 }
+
+// forget prepares for a new input.
+func (a *nearLabelsApplier) forget() { a.volume, a.marked = distance.NewVolume(a.rule, 1), Rows{} }
 
 // Apply implements Applier.
 func (a *nearLabelsApplier) Apply(dst, src [][]byte, out Rows) {
@@ -180,6 +183,11 @@ func (a *nearLabelsApplier) Apply(dst, src [][]byte, out Rows) {
 type solidDistance struct{ planeDistance }
 
 func (d solidDistance) DecisionBytes(in Shape) int64 { return d.rule.SolidBytes(in.Height) }
+
+// scratchBytes counts the planes that a Solid keeps, up to two for each thread.
+func (d solidDistance) scratchBytes(in Shape) int64 {
+	return 2 * (d.rule.VolumeBytes(in.Height) + int64(in.Height)*int64(d.OutShape(in).RowBytes()))
+}
 
 // DecideVolume implements VolumeGlobal.
 func (d solidDistance) DecideVolume(_ Shape, layout slabs.Layout, runs []Rows, room Room) (Decision, error) {

@@ -176,7 +176,7 @@ func middle(height, n int) Rows {
 func (p *Pipeline) forget() {
 	for n := p.final; n != nil; n = n.before {
 		n.in.drop(len(n.in.rows))
-		if f, ok := n.apply.(fastPath); ok {
+		if f, ok := n.apply.(interface{ forget() }); ok {
 			f.forget()
 		}
 	}

@@ -140,6 +140,13 @@ func (p *Pending) upload() error {
 		return err
 	}
 	defer from.Close()
+	st, err := from.Stat()
+	if err != nil {
+		return err
+	}
+	if err := p.checkDraft(st); err != nil {
+		return err
+	}
 
 	// A new process closes its copy of each file, and rclone ends an upload at any close.
 	syscall.ForkLock.RLock()

@@ -35,3 +35,15 @@ func TestMountsRefuseOnlyWhatTheyCannotDo(t *testing.T) {
 		}
 	}
 }
+
+func TestTruncatedDraftIsNotUploaded(t *testing.T) {
+	name := t.TempDir() + "/result"
+	p, err := NewPending(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.Size, p.uploads = 3, true
+	if err := p.Put([]byte("ab")); err == nil || exists(name) {
+		t.Errorf("the result exists: %t; error: %v", exists(name), err)
+	}
+}

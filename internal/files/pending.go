@@ -289,9 +289,8 @@ func (p *Pending) Commit() error {
 	if err != nil {
 		return err
 	}
-	same := st.Mode().IsRegular() && (os.SameFile(st, p.made) || IsBucket(p.temp) || inodesChange(p.temp))
-	if !same || (p.Size > 0 && st.Size() != p.Size) {
-		return fmt.Errorf("another process has replaced or truncated the temporary file %s", p.temp)
+	if err := p.checkDraft(st); err != nil {
+		return err
 	}
 	if err := p.syncIfReplacing(st.Size()); err != nil {
 		return err
@@ -306,6 +305,14 @@ func (p *Pending) Commit() error {
 		return err
 	}
 	p.forget()
+	return nil
+}
+
+func (p *Pending) checkDraft(st fs.FileInfo) error {
+	same := st.Mode().IsRegular() && (os.SameFile(st, p.made) || IsBucket(p.temp) || inodesChange(p.temp))
+	if !same || (p.Size > 0 && st.Size() != p.Size) {
+		return fmt.Errorf("another process has replaced or truncated the temporary file %s", p.temp)
+	}
 	return nil
 }
 

@@ -49,7 +49,7 @@ func (i *installer) install(ctx context.Context) error {
 	i.prefix = i.work + "/prefix"
 	i.head, _ = Probe(ctx, i.Python+":python3") // otherwise uv looks for one
 	i.began, i.lock.Partial = time.Now(), ""
-	if err := cmp.Or(i.plan(ctx), i.keepProjectsClean()); err != nil {
+	if err := cmp.Or(i.keepProjectsClean(), i.plan(ctx)); err != nil {
 		return err
 	}
 	i.wanted = make(map[string]string)

@@ -153,7 +153,7 @@ func (v *survey) counts(e os.DirEntry, inPackage bool) bool {
 	name := e.Name()
 	switch {
 	case e.IsDir():
-		return !otherFolder.MatchString(name)
+		return !otherFolder.MatchString(name) || (inPackage && name != "__pycache__" && name[0] != '.')
 	case inPackage, codeName.MatchString(name), name == ".gitignore", slices.Contains(buildSettings, name):
 		return true
 	}

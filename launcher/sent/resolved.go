@@ -80,7 +80,8 @@ func Resolve(ctx context.Context, needs pythonenv.Needs, lock pythonenv.Lock, bu
 			return nil, err
 		}
 	}
-	if lock.Sources = nil; !reflect.DeepEqual(lock, earlier) {
+	lock.Sources = nil // they are not stored
+	if !reflect.DeepEqual(lock, earlier) {
 		text, _ := json.Marshal(lock)
 		if err := files.Write(lockFile, text, 0o600); err != nil {
 			return nil, storeError(err)

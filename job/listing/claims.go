@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path"
 	"path/filepath"
 	"slices"
@@ -166,6 +167,19 @@ func (l *Lister) alternativeName(in source, other string) string {
 			return out
 		}
 	}
+}
+
+// avoidFolder returns another name for an output without an extension, if a folder beside the image has its name.
+// That folder's images go there.
+func (l *Lister) avoidFolder(in source, out string) string {
+	beside := strings.TrimSuffix(in.In, path.Ext(in.In))
+	if !raster.Named(l.pattern.format).IsBare() || !l.pattern.named || beside == in.In || path.Base(out) != path.Base(beside) {
+		return out
+	}
+	if st, err := os.Stat(beside); err != nil || !st.IsDir() {
+		return out
+	}
+	return l.alternativeName(in, beside)
 }
 
 // whole returns the pattern with {name} instead of {stem}.

@@ -7,11 +7,9 @@ import (
 	"io/fs"
 	"iter"
 	"os"
-	"path"
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"unicode/utf8"
 
@@ -340,11 +338,7 @@ func (l *Lister) out(in source) (string, *Clash) {
 	} else if kept := l.outputs.Path(l.inputs.At(self).earlier); kept != "" {
 		out = l.keptName(in, out, kept)
 	}
-	if beside := strings.TrimSuffix(in.In, path.Ext(in.In)); raster.Named(p.format).IsBare() && p.named && beside != in.In {
-		if st, err := os.Stat(beside); err == nil && st.IsDir() && path.Base(out) == path.Base(beside) { // its images go there
-			out = l.alternativeName(in, beside)
-		}
-	}
+	out = l.avoidFolder(in, out)
 	switch other := l.owner(out, in.In); {
 	case l.outputs.Get(l.Spelled(out)).owner == self && in.Polygon != "":
 		return "", &Clash{Why: notice.Textf("several polygons have the same output %s; in option patches, name a property whose values differ, or none for numbers", out)}

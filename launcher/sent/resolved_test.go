@@ -279,7 +279,8 @@ func TestOnlyEditsBuildAgain(t *testing.T) {
 	}
 
 	write("MANIFEST.in", "include ../shared.txt")
-	if builds(); !builds() {
+	builds() // the edit itself causes this one
+	if !builds() {
 		t.Error("a project with paths outside its folder is not built again")
 	}
 }

@@ -92,18 +92,8 @@ func (h *hysteresis) Put(y int, labels []byte) error {
 // ranks remain.
 func (h *hysteresis) Local(y int, dst []byte) error {
 	weak, edge := h.row(y)
-	unpackLabels(dst, weak, edge)
+	canny.UnpackLabels(dst, weak, edge)
 	return nil
-}
-
-// unpackLabels is the inverse of canny.PackLabels.
-func unpackLabels(dst []byte, weak, edge []uint64) {
-	for i, e := range edge {
-		part := dst[64*i : min(64*(i+1), len(dst))]
-		for x := range part {
-			part[x] = byte(e>>x&1*canny.Strong | weak[i]>>x&1*canny.Candidate)
-		}
-	}
 }
 
 // Row implements Decision. Edges are 255, all other pixels 0.

@@ -103,7 +103,7 @@ func (h *hysteresisFile) Local(y int, dst []byte) error {
 	defer h.buffers.Put(row)
 	err := h.file.read(y, 0, row.bytes)
 	takeWords(row.words, row.bytes)
-	unpackLabels(dst, row.words[:h.words], row.words[h.words:])
+	canny.UnpackLabels(dst, row.words[:h.words], row.words[h.words:])
 	return err
 }
 

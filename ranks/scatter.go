@@ -115,6 +115,9 @@ func (r *Rank) scatterPlane(st kernels.Stage, plan plan.Stage, reads [][]kernels
 		take = r.cache(st, plan, &s).Take
 	} else {
 		r.input.source.Share(r.sharedRows(st, plan))
+		if r.hasEntries {
+			r.input.reader().Entries().Expect(compute.Spans(rowset.Union(reads[r.world.Rank()*r.plan.Threads:][:r.plan.Threads]...)))
+		}
 	}
 	if p.Areas {
 		s.area, s.withAreas = r.readArea, r.input.source.WithAreas

@@ -46,6 +46,14 @@ func (s Set) Prefix() int64 {
 	return s[0].To
 }
 
+// Around returns the range that has the byte at an offset, or an empty one.
+func (s Set) Around(at int64) Range {
+	if i := s.first(at); i < len(s) && s[i].Has(at) {
+		return s[i]
+	}
+	return Range{}
+}
+
 // Outside returns the parts of x that do not lie in s. x must not be empty.
 func (s Set) Outside(x Range) Set {
 	var out Set

@@ -308,21 +308,46 @@ func (c *extent) arrived() bool { return !isPending(c.done) }
 // dispatch starts as many requests of the queue as may run.
 func (a *Ahead) dispatch() {
 	for len(a.queue) > 0 && (a.running == 0 || a.remote && a.running < maxStoreRequests) {
-		c, ctx := a.queue[0], a.life
-		a.queue, a.running, c.cancel = a.queue[1:], a.running+1, func() {}
+		all, ctx, cancel := a.dequeue(), a.life, func() {}
 		if a.remote {
-			ctx, c.cancel = context.WithCancel(ctx)
+			ctx, cancel = context.WithCancel(ctx)
 		}
+		for _, c := range all {
+			c.cancel = cancel
+		}
+		a.running++
 		a.requests.Go(func() {
-			c.bytes = getBuffer(int(c.Len()))
-			_, c.err = a.Object.ReadAt(ctx, c.From, c.bytes)
-			close(c.done)
+			a.fetch(ctx, all)
+			cancel()
 			a.mu.Lock()
 			defer a.mu.Unlock()
-			c.cancel()
 			a.running--
 			a.dispatch()
 		})
+	}
+}
+
+// dequeue returns the extents for the next request. If requests run one at a time, neighbours share one, and so a round trip.
+func (a *Ahead) dequeue() []*extent {
+	n := 1
+	for !a.remote && n < len(a.queue) && a.queue[n].From == a.queue[n-1].To && a.queue[n].To-a.queue[0].From <= maxHeadRequestBytes {
+		n++
+	}
+	all := a.queue[:n:n]
+	a.queue = a.queue[n:]
+	return all
+}
+
+func (a *Ahead) fetch(ctx context.Context, all []*extent) {
+	var bufs [][]byte
+	for _, c := range all {
+		c.bytes = getBuffer(int(c.Len()))
+		bufs = append(bufs, c.bytes)
+	}
+	_, err := a.Object.ReadAt(ctx, all[0].From, bufs...)
+	for _, c := range all {
+		c.err = err
+		close(c.done)
 	}
 }
 

@@ -8,16 +8,16 @@ import (
 
 // guesses is the state from which an Ahead predicts the reads that no Prefetch has announced. It
 // knows three patterns. In a sequence, each read begins about where the last one ended, and
-// requests grow with the sequence. The stream is a range that Prefetch.Stream has declared to be
+// requests grow with the sequence. The stream is what Prefetch.Stream has declared to be
 // read in order. Small reads are taken for headers, such as the directories of a TIFF, and get the
 // bytes around them.
 //
 // Several processes may each read a part of the object, so a guess fetches only a small share of
 // what was read before. Only the stream is known to be needed in full.
 type guesses struct {
-	stream byterange.Range // is read in sequence
-	starts []int64         // where readers have entered it, as for each plane
-	credit int64           // bytes that may still be read around headers
+	stream byterange.Set // each range is read in sequence
+	starts []int64       // where readers have entered it, as for each plane
+	credit int64         // bytes that may still be read around headers
 	// Small reads at equal distances are the directories of a stack.
 	last, stride, strides int64
 }
@@ -50,7 +50,7 @@ func (a *Ahead) requestOnMiss(at, n int64) *extent {
 		before.Range, before.sequence = a.extents[i-1].Range, a.extents[i-1].sequence
 	}
 	switch {
-	case a.stream.Has(at):
+	case a.stream.Around(at).Has(at):
 		if at > before.To+mostGap && len(a.starts) < mostStarts {
 			a.starts = append(a.starts, at)
 		}
@@ -99,15 +99,29 @@ func (a *Ahead) followStride(at, n int64) {
 	}
 }
 
+// beginStream requests the first bytes of the stream, so that the link works while its readers have other bytes.
+func (a *Ahead) beginStream() {
+	for _, r := range a.stream {
+		if _, unread := a.streams(); unread >= a.capacity/4 {
+			break
+		}
+		if a.find(r.From) == nil {
+			a.continueAfter(a.requestInSequence(r.From, a.streamRequestBytes(r.From), 1))
+		}
+	}
+	a.dispatch()
+}
+
 // continueAfter requests what follows an extent that a reader has entered.
 func (a *Ahead) continueAfter(c *extent) {
-	if !a.stream.Has(c.From) {
+	stream := a.stream.Around(c.From)
+	if stream.Len() == 0 {
 		if n := readAheadBytes(c.sequence); n >= leastAhead && c.sequence > c.Len() && c.To < a.size && a.find(c.To) == nil {
 			a.requestInSequence(c.To, n, c.sequence)
 		}
 		return
 	}
-	for at, i := c.To, 0; i < streamRequests && a.stream.Has(at); i++ {
+	for at, i := c.To, 0; i < streamRequests && stream.Has(at); i++ {
 		next := a.find(at)
 		if next == nil {
 			n := a.streamRequestBytes(at)
@@ -124,8 +138,9 @@ func (a *Ahead) continueAfter(c *extent) {
 // and share the budget.
 func (a *Ahead) streamRequestBytes(at int64) int64 {
 	readers, _ := a.streams()
-	budget, rest := a.capacity, a.stream.To-at
-	if a.stream.Len() <= budget/2 {
+	stream := a.stream.Around(at)
+	budget, rest := a.capacity, stream.To-at
+	if stream.Len() <= budget/2 {
 		return rest
 	}
 	for _, start := range a.starts {

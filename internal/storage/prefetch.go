@@ -154,7 +154,7 @@ func (v *Prefetch) Late() bool {
 		return true
 	}
 	return slices.ContainsFunc(v.parts, func(p objectRanges) bool {
-		return p.remote && slices.ContainsFunc(p.held, func(c *extent) bool { return !c.arrived() })
+		return slices.ContainsFunc(p.held, func(c *extent) bool { return !c.arrived() })
 	})
 }
 
@@ -180,13 +180,15 @@ func (v *Prefetch) End() {
 	*v = Prefetch{Gap: v.Gap}
 }
 
-// Stream replaces Start and End for ranges of any size that one reader reads in sequence, with all that lies
-// between them. A few large requests then stay ahead of the reader.
+// Stream replaces Start and End for ranges of any size that readers read in sequence, with what lies between ranges of up to
+// Gap bytes apart. A few large requests then stay ahead of each reader.
 func (v *Prefetch) Stream() {
 	for _, p := range v.parts {
-		all := joined(p.ranges, p.size)[0]
 		p.mu.Lock()
-		p.stream, p.starts = all, nil
+		p.stream, p.starts = joined(p.ranges, v.Gap), nil
+		if !p.remote && p.err == nil {
+			p.beginStream()
+		}
 		p.mu.Unlock()
 	}
 	v.End()

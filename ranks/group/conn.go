@@ -18,6 +18,9 @@ type conn struct {
 
 var _ head.Filler = conn{}
 
+// PieceBytes implements head.Narrow. Such a message is sent at once, without a round trip.
+func (conn) PieceBytes() int { return 256 << 10 }
+
 func (c conn) Send(ctx context.Context, bufs ...[]byte) error {
 	return c.world.Send(ctx, c.peer, c.tag, bufs...)
 }

@@ -34,19 +34,20 @@ const (
 	leastGain = 250 * time.Millisecond
 	cheapness = 10
 
-	leastPeriod = 300 * time.Millisecond // in which the pace of another host means anything
+	leastPeriod = 300 * time.Millisecond // by which the pace of another host may be off
 )
 
 // gain returns how much sooner a stage ends if all threads share what is left, and when it ends otherwise.
 // A thread's last few rows cannot be shared, and an interrupted thread repeats the work of as many.
 //
 // The parameter few is that number of rows. Threads that starve may share a link or a store, whose bytes go to the others when one
-// has finished. So they count as one.
+// has finished. So they count as one, and with them for a while those that have finished.
 func gain(paces []Pace, few int64) (sooner, end time.Duration) {
 	var left, speed, longest, starvedLeft, starvedSpeed float64
+	lately := longestBusy(paces) * 4 / 5
 	for _, p := range paces {
 		switch {
-		case p.Busy == 0, p.isStarved() && p.Left == 0:
+		case p.Busy == 0, p.isStarved() && p.Left == 0 && p.Busy < lately:
 			continue
 		case p.isStarved():
 			starvedLeft, starvedSpeed = starvedLeft+float64(p.Left), starvedSpeed+p.speed()
@@ -59,6 +60,13 @@ func gain(paces []Pace, few int64) (sooner, end time.Duration) {
 		longest = max(longest, starvedLeft/starvedSpeed)
 	}
 	return seconds(longest - left/speed), seconds(longest)
+}
+
+func longestBusy(paces []Pace) (longest time.Duration) {
+	for _, p := range paces {
+		longest = max(longest, p.Busy)
+	}
+	return longest
 }
 
 func seconds(s float64) time.Duration {
@@ -143,7 +151,7 @@ func fedSpeed(paces []Pace) float64 {
 // concentrate gives the weights of the members that starve to fewer of them, if each would get only a few units of those that
 // are left. Fewer members fill the same link, with fewer halos, and end more evenly.
 func concentrate(weights []float64, members []Pace, units float64) {
-	const leastUnits, reserve = 8, 4
+	const leastUnits, reserve = 8, 2
 	var starved []int
 	var pool, all float64
 	for m, weight := range weights {

@@ -129,10 +129,10 @@ func (j *Judge) worthIt(now time.Duration) bool {
 	least = cmp.Or(j.Least, max(least, planCosts*j.Planning))
 
 	members := byMember(j.paces, j.Plan.Threads)
-	var left, link float64
+	var left, link, doubt float64
 	for _, p := range members {
-		if j.Remote != nil && p.Left > 0 && p.Busy < leastPeriod && least >= 0 {
-			return false
+		if j.Remote != nil && p.Left > 0 {
+			doubt = max(doubt, leastPeriod.Seconds()/max(p.Busy, leastPeriod).Seconds())
 		}
 		left += float64(p.Left)
 		if p.isStarved() && p.Left > 0 {
@@ -144,7 +144,7 @@ func (j *Judge) worthIt(now time.Duration) bool {
 	}
 
 	borrows := j.Of.Grid() != nil && !stage.KeepsCalls && link == 0 // that evens out all but links
-	worth := now > least && sooner > max(least, (now+end)/share) && ripe(j.paces, few) && !borrows
+	worth := now > least && sooner > max(least, (now+end)/share, seconds(doubt*end.Seconds())) && ripe(j.paces, few) && !borrows
 	if !worth && (least >= 0 || borrows) {
 		return false
 	}

@@ -81,7 +81,8 @@ func (j Job) nextStage(p Plan, i int) Stage {
 	// The samples of a borrowed call, and its result, must cross the link sooner than its member would compute it.
 	keepsCalls := j.Link > 0 && 2*float64(s.In.RowBytes())*slices.Max(j.rankWeights()) > j.Link
 	if j.staysOnRanks(i) && (j.Link > 0 || j.Spread && j.Stages[i-1].Grid() != nil) && len(rowset.Union(p.Stages[i-1].Runs...)) > 0 {
-		j.Weights = p.Stages[i-1].sizes(j.Threads)
+		j.Weights, j.MostRows = p.Stages[i-1].sizes(j.Threads), slices.Clone(j.MostRows)
+		j.MostRows[i] = min(j.MostRows[i], p.Stages[i-1].TileRows) // higher tiles would move the borders
 	}
 	stage := j.divide(i, need, j.former(p, i))
 	stage.Runs = append(stage.Runs, make([][]kernels.Rows, len(p.Readers)*j.Threads-len(stage.Runs))...)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"image"
+	"math"
 	"sync"
 
 	"halorun/internal/scratch"
@@ -65,5 +66,6 @@ func PrefetchAll(s Source) {
 	} else if storage.TakesPrefetch(h.File.Object) {
 		v.Add(h.File.Object, 0, h.File.Size)
 	}
+	v.Gap = math.MaxInt64
 	v.Stream()
 }

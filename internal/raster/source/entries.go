@@ -118,6 +118,20 @@ func (e *Entries) Request(r byterange.Range) (done func()) {
 	return v.End
 }
 
+// Expect says that these rows will be read from top to bottom. Their bytes then come from another rank in large requests.
+func (e *Entries) Expect(runs []chunkrows.Span) {
+	if e.index == nil || storage.IsRemote(e.file) { // Locate serves a store
+		return
+	}
+	var v storage.Prefetch
+	for _, run := range runs {
+		for _, r := range e.Locate(image.Rect(0, run.Lo, e.Width, run.Hi)) {
+			e.addMissing(r, &v)
+		}
+	}
+	v.Stream()
+}
+
 // addMissing adds the blocks of a range that are not kept.
 func (e *Entries) addMissing(r byterange.Range, v *storage.Prefetch) {
 	for at := r.From - r.From%keptBytes; at < r.To && e.index != nil; at += keptBytes {

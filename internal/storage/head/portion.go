@@ -12,6 +12,7 @@ type Portion struct {
 const (
 	leastPortion, mostPortion = 64 << 10, 8 << 20
 	portionTime               = 200 * time.Millisecond
+	mostGrowth                = 4 // a link may carry its first bytes faster
 )
 
 // Bytes returns the size for the next message.
@@ -25,11 +26,8 @@ func (p *Portion) Time(n int) (done func()) {
 		if p.quickest == 0 || took < p.quickest {
 			p.quickest = took
 		}
-		switch limit := max(portionTime, 4*p.quickest); {
-		case took > 2*limit:
-			p.bytes /= 2
-		case took < limit && n >= p.Bytes():
-			p.bytes = min(2*p.Bytes(), mostPortion)
+		if limit := max(portionTime, 4*p.quickest); took > limit || n >= p.Bytes() {
+			p.bytes = int(min(float64(n)*limit.Seconds()/max(took, 1).Seconds(), float64(mostGrowth*p.Bytes()), mostPortion))
 		}
 	}
 }

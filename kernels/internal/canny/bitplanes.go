@@ -1,6 +1,7 @@
 package canny
 
 import (
+	"encoding/binary"
 	"unsafe"
 
 	"halorun/kernels/internal/swar"
@@ -25,6 +26,21 @@ func PackLabels(weak, edge []uint64, labels []byte) {
 		pack(&weak[done], &edge[done], vec.At(labels, 64*done, 64*n), n)
 	}
 	packLabelsWords(weak[done:], edge[done:], labels[64*done:])
+}
+
+// UnpackLabels is the inverse of PackLabels.
+func UnpackLabels(dst []byte, weak, edge []uint64) {
+	const eachByte = 0x0101010101010101
+	for x := 0; x < len(dst); x += swar.Size {
+		w, e := spreadBits(weak[x/64]>>(x%64)), spreadBits(edge[x/64]>>(x%64))
+		var eight [swar.Size]byte
+		binary.LittleEndian.PutUint64(eight[:], w&(Candidate*eachByte)|e&(Strong*eachByte))
+		if len(dst)-x >= swar.Size {
+			*(*[swar.Size]byte)(dst[x:]) = eight
+		} else {
+			copy(dst[x:], eight[:])
+		}
+	}
 }
 
 // packLabelsWords is the portable PackLabels, eight labels at a time.

@@ -26,7 +26,7 @@ type Stage struct {
 	OverVolume bool
 	// Layout is zero unless the stage is Tall.
 	Layout slabs.Layout
-	// Joins counts the ops that ended a stage in version 0.5. Checkpoints still number the stages in that way.
+	// Joins counts the stages of version 0.5 that are part of this one, but the last. Checkpoints still number the stages in that way.
 	Joins int
 
 	floated dtype.Type // the first type that was made float32 for arithmetic; else uint8

@@ -2,7 +2,6 @@ package ranks
 
 import (
 	"context"
-	"errors"
 	"runtime"
 	"slices"
 	"sync"
@@ -96,9 +95,6 @@ func (r *Rank) waits() (time.Duration, int64) {
 	return r.meter.Starved.Total(), max(bytes.Sent, bytes.Received)
 }
 
-// errFromTheTop means that a new plan has rows for the first stage again.
-var errFromTheTop = errors.New("the first stage must be computed again")
-
 // computeBalanced computes a stage, with as many plans as that takes. work does this rank's part of each.
 func (r *Rank) computeBalanced(ctx context.Context, stage int, rows supplier, work func(context.Context, int, supply) error) error {
 	part := func(ctx context.Context) error {
@@ -127,9 +123,6 @@ func (r *Rank) computeBalanced(ctx context.Context, stage int, rows supplier, wo
 				runtime.GC() // the limit has no room for the buffers of two plans
 			}
 			err = r.prepare(ctx, true)
-		}
-		if err == nil && again && stage > 0 && r.plan.Stages[0].Again {
-			return errFromTheTop
 		}
 		if err != nil {
 			return err
@@ -230,6 +223,8 @@ func (r *Rank) awaitVerdict(ctx context.Context, paceTag, verdictTag comm.Tag, b
 func (r *Rank) sendPaces(ctx context.Context, began time.Time, tag comm.Tag, hear func(int, []plan.Pace) error) (err error) {
 	for {
 		p := r.round.currentPaces()
+		ahead := max(0, min(int64(r.grids[r.round.stage].Ahead()), p[0].Left-1)) // rows end long after their calls
+		p[0].Done, p[0].Left = p[0].Done+ahead, p[0].Left-ahead
 		if r.world.IsHead() {
 			err = hear(r.job.Head, p)
 		} else {

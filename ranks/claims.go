@@ -9,14 +9,16 @@ import (
 	"halorun/kernels"
 	"halorun/ranks/checkpoint"
 	"halorun/ranks/group"
+	"halorun/ranks/plan"
 )
 
 // claim tells the head before a plan which finished rows a member has. It leaves out the rows of
 // the last stage, which the sink reports.
 type claim struct {
-	Plane int                // of the part that the next two are about
-	Held  [][]kernels.Rows   // by stage
-	Runs  [][][]kernels.Rows // by stage and thread, in the previous plan
+	Plane  int                // of the part that the other fields are about
+	Held   [][]kernels.Rows   // by stage
+	Runs   [][][]kernels.Rows // by stage and thread, in the previous plan
+	Called []rowset.Set       // by stage: the strips of those runs for which it has results of user code
 }
 
 // ledgerContents is what a member has found in its share of the ledger.
@@ -34,6 +36,9 @@ func (r *Rank) collectClaims(ctx context.Context) (claims []claim, begun []int, 
 			own.Held[i] = d.have
 		}
 	}
+	for i, runs := range r.runs {
+		own.Called = append(own.Called, r.grids[i].Called(rowset.Union(runs...)))
+	}
 	begun, err = group.Agree(ctx, r.world, own, func(all []claim) (planes []int, _ error) {
 		claims = all
 		for _, c := range all {
@@ -49,11 +54,11 @@ func (r *Rank) collectClaims(ctx context.Context) (claims []claim, begun []int, 
 	return claims, begun, r.ledger.Load(ctx, r.world)
 }
 
-// progress returns, on the head and for each stage of the part, the rows that each member holds and
-// the runs that each thread had in the previous plan.
-func (r *Rank) progress(ctx context.Context, claims []claim) (held, former [][][]kernels.Rows, err error) {
+// addProgress adds to what the head knows the rows that each member holds, and what it did under the previous plan.
+func (r *Rank) addProgress(ctx context.Context, known *plan.Job, claims []claim) error {
 	last := len(r.part.Image.Stages) - 1
-	held, former = make([][][]kernels.Rows, last), make([][][]kernels.Rows, last+1)
+	held, former, called := make([][][]kernels.Rows, last), make([][][]kernels.Rows, last+1), make([]rowset.Set, last+1)
+	known.Held, known.Former, known.Called = held, former, called
 	for _, c := range claims {
 		if c.Plane != r.part.Plane || len(c.Held) == 0 {
 			c = claim{Held: make([][]kernels.Rows, last)}
@@ -65,14 +70,15 @@ func (r *Rank) progress(ctx context.Context, claims []claim) (held, former [][][
 			threads := make([][]kernels.Rows, r.job.threads())
 			if i < len(c.Runs) {
 				copy(threads, c.Runs[i])
+				called[i] = rowset.Union(called[i], c.Called[i])
 			}
 			former[i] = append(former[i], threads...)
 		}
 	}
 	if !r.ledger.Found() {
-		return held, former, nil
+		return nil
 	}
-	return held, former, r.addRecorded(ctx, held)
+	return r.addRecorded(ctx, held)
 }
 
 // addRecorded adds the tiles that members find in the ledger to those that they hold.

@@ -52,8 +52,7 @@
 // compressed and the job has no memory limit: ranks then read the areas from INPUT.
 //
 // Some chunks are decoded again. trim reads the image once more before the job starts, and a table once more for its
-// samples. After a new plan, each thread decodes the chunk row again in which it was interrupted. If a link is the limit,
-// a host decodes rows that another one has kept for user code.
+// samples. After a new plan, each thread decodes the chunk row again in which it was interrupted.
 //
 // A baseline JPEG has entry points instead of chunks. Ranks first find them together (search.go). Each then decodes its
 // own rows and halo. If the file's orientation turns it, areas between entry points count as chunks.

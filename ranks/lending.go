@@ -23,7 +23,7 @@ import (
 //	                       └──── lend to B ──────► lender        lender ◄─ result ─────────── borrower
 //
 // The borrower records the result, and keeps it until the lender has used it. So the loss of either costs only the calls
-// that it has begun.
+// that it has begun. A rank that has starved for its link neither lends nor borrows, since samples take longer than its INPUT.
 
 // lending is a rank's state as a lender and a borrower, for one plan of a stage.
 type lending struct {
@@ -32,11 +32,18 @@ type lending struct {
 	probe meter.Probe
 	stage int
 	run   *grid.Run
+	round *round
 	// The tags of messages to the head, from it, to a borrower and from it.
 	idle, order, lent, returned comm.Tag
 	// The head's messages to itself.
-	ownIdle  chan int
+	ownIdle  chan idle
 	ownOrder chan order
+}
+
+// idle is a rank's message to the head when all calls of a rank have begun: at first its own, and then those of its lender.
+type idle struct {
+	Former  int32
+	Borrows bool
 }
 
 // order is the head's message to a rank.
@@ -62,7 +69,9 @@ type loan struct {
 // number of calls that each rank has left.
 func (r *Rank) lend(ctx context.Context, g *errgroup.Group, stage int, run *grid.Run, calls []int) {
 	w := r.world
-	l := &lending{w, r.meter, r.probe, stage, run, w.Tag(), w.Tag(), w.Tag(), w.Tag(), make(chan int, 1), make(chan order, 2*w.Size())}
+	l := &lending{
+		w, r.meter, r.probe, stage, run, r.round, w.Tag(), w.Tag(), w.Tag(), w.Tag(), make(chan idle, 1), make(chan order, 2*w.Size()),
+	}
 	if r.plan.Stages[stage].KeepsCalls {
 		clear(calls)
 	}
@@ -79,11 +88,11 @@ func (r *Rank) lend(ctx context.Context, g *errgroup.Group, stage int, run *grid
 // match finds a lender for each idle rank.
 func (l *lending) match(ctx context.Context, g *errgroup.Group, lenders *plan.Lenders) {
 	var mu sync.Mutex // keeps stopBorrowing after each lendTo
-	answer := func(rank, former int) (more bool, err error) {
+	answer := func(rank int, said idle) (more bool, err error) {
 		mu.Lock()
 		defer mu.Unlock()
-		lender, ok := lenders.Next(former)
-		if !ok {
+		lender, ok := lenders.Next(int(said.Former))
+		if !ok || !said.Borrows {
 			return false, l.sendOrder(ctx, rank, order{Kind: stopBorrowing})
 		}
 		if err := l.sendOrder(ctx, lender, order{lendTo, int32(rank)}); err != nil {
@@ -94,9 +103,9 @@ func (l *lending) match(ctx context.Context, g *errgroup.Group, lenders *plan.Le
 	for rank := range l.world.Staying() {
 		g.Go(func() error {
 			for more := true; more; {
-				former, err := l.receiveIdle(ctx, rank)
+				said, err := l.receiveIdle(ctx, rank)
 				if err == nil {
-					more, err = answer(rank, former)
+					more, err = answer(rank, said)
 				}
 				if err != nil {
 					return err
@@ -149,7 +158,7 @@ func (l *lending) lendTo(ctx context.Context, borrower int) error {
 	announce := func(batch int) error {
 		return sendFixed(ctx, l.world.World, borrower, l.lent, loan{int64(batch), int64(l.run.Released())})
 	}
-	for {
+	for !l.starves() {
 		batch, ok, err := l.run.Lend(ctx, func(batch int, samples []byte) error {
 			if err := announce(batch); err != nil {
 				return err
@@ -170,7 +179,10 @@ func (l *lending) lendTo(ctx context.Context, borrower int) error {
 			return err
 		}
 	}
+	return announce(-1)
 }
+
+func (l *lending) starves() bool { return l.round.currentPaces()[0].IsStarved() }
 
 // borrowFrom computes batches of another rank until it has none left.
 func (l *lending) borrowFrom(ctx context.Context, lender int) error {
@@ -213,19 +225,19 @@ func (l *lending) borrow(ctx context.Context, lender, batch int) error {
 }
 
 func (l *lending) sendIdle(ctx context.Context, former int) error {
+	said := idle{int32(former), !l.starves()}
 	if l.world.IsHead() {
-		l.ownIdle <- former
+		l.ownIdle <- said
 		return nil
 	}
-	return sendFixed(ctx, l.world.World, l.world.Head, l.idle, int32(former))
+	return sendFixed(ctx, l.world.World, l.world.Head, l.idle, said)
 }
 
-func (l *lending) receiveIdle(ctx context.Context, rank int) (former int, err error) {
+func (l *lending) receiveIdle(ctx context.Context, rank int) (idle, error) {
 	if rank == l.world.Head {
 		return receiveOwn(ctx, l.ownIdle)
 	}
-	n, err := receiveFixed[int32](ctx, l.world.World, rank, l.idle)
-	return int(n), err
+	return receiveFixed[idle](ctx, l.world.World, rank, l.idle)
 }
 
 func (l *lending) sendOrder(ctx context.Context, rank int, o order) error {

@@ -82,7 +82,7 @@ func (r *Rank) prepare(ctx context.Context, again bool) error {
 		return err
 	}
 	if resumed {
-		if known.Held, known.Former, err = r.progress(ctx, claims); err != nil {
+		if err := r.addProgress(ctx, &known, claims); err != nil {
 			return err
 		}
 	}
@@ -244,7 +244,7 @@ func (r *Rank) describe(o inputOffer) error {
 // openSink makes what keeps the results.
 func (r *Rank) openSink() {
 	p := r.image
-	r.ledger.Expect(p.Stages)
+	r.ledger.Expect(p.Recorded())
 	if r.job.Outlines && (p.Stack != nil || p.OnlyTable()) { // only such jobs record objects
 		r.ledger.Distinguish("outlines")
 	}
@@ -284,7 +284,8 @@ func (j Job) forSink(p *recipe.Image) sink.Config {
 	last := len(p.Stages) - 1
 	c := sink.Config{
 		Output: p.Output, File: j.Output.draft(), Stage: checkpoint.StageNumber(p.Stages, last), Threads: j.threads(), Fsync: j.Fsync,
-		Reserve: j.Caller.Workers != nil, FromCode: p.Stages[last].Grid() != nil, SequentialInput: !p.Direct,
+		Reserve: j.Caller.Workers != nil, FromCode: p.Stages[last].Grid() != nil,
+		SequentialInput: !p.Direct && !p.RunsCode(), // user code gets its rows in another order
 	}
 	c.RunsCode, c.Room = p.RunsCode(), sync.OnceValue(j.room)
 	c.ScratchRoom = func() int64 { return diskFor(scratch.Folder(j.Scratch)).Free }

@@ -25,10 +25,7 @@ func (r *Rank) Run(ctx context.Context, w *comm.World, key []byte, job Job) erro
 func (r *Rank) run(ctx context.Context) error {
 	err := r.begin(ctx)
 	for more := true; more && err == nil; {
-		switch err = r.runStages(ctx); err {
-		case errFromTheTop:
-			err = nil
-		case nil:
+		if err = r.runStages(ctx); err == nil {
 			more, err = r.nextPart(ctx)
 		}
 	}

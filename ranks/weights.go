@@ -83,6 +83,11 @@ func (r *Rank) knowsCosts() bool { return !r.image.RunsCode() && r.probe.At == n
 func (r *Rank) estimateWeights(readers []bool, serial bool, link float64) []float64 {
 	p, head, size := r.image, r.job.Head, len(readers)
 	compute, serving := r.costs()
+	if serial && r.keepsAllRows() {
+		weights := make([]float64, size)
+		weights[head] = 1
+		return weights
+	}
 	if !r.knowsCosts() && link == 0 {
 		compute *= unknownFactor
 	}
@@ -108,6 +113,14 @@ func (r *Rank) estimateWeights(readers []bool, serial bool, link float64) []floa
 		weights[head] = max(weights[head], r.leastOfHead(weights))
 	}
 	return weights
+}
+
+// keepsAllRows reports whether the head should keep the rows that it decodes until user code needs them. They would cross a link
+// twice if they were dealt in turn.
+func (r *Rank) keepsAllRows() bool {
+	stages := r.part.Image.Stages
+	return stages[0].OnlyKeeps() && stages[1].Grid() != nil && r.world.Spread() && r.job.Head < r.world.Staying() &&
+		inputSize(r.part.Image) < float64(r.budget().waitingBytes())
 }
 
 // leastOfHead returns a weight that gives each thread of the head some rows. It is at most half of the largest one.

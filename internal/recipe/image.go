@@ -29,6 +29,7 @@ type Image struct {
 	header       raster.Info // as Describe got it
 	Stages       []kernels.Stage
 	inOrder      []kernels.Stage // Stages without the kept rows around user code; nil without code
+	recorded     []kernels.Stage // nil if they are Stages
 	// First is the first stage that ranks compute. An earlier one would only keep the rows of an
 	// INPUT whose areas can be read where they are.
 	First        int

@@ -41,20 +41,37 @@ func (p *Image) RunsCode() bool {
 
 // bufferAroundCode adds stages that store the rows before and after user code, so that ranks can
 // compute its strips of blocks in any order. The code's input is stored if INPUT can only be read
-// from top to bottom by a single rank, since checkpoints must suit any number. Its result is stored unless OUTPUT
-// takes strips in any order.
+// from top to bottom. Its result is stored unless OUTPUT takes strips in any order.
 func (p *Image) bufferAroundCode(stream bool) {
-	if p.RunsCode() {
-		p.inOrder = slices.Clone(p.Stages)
+	if !p.RunsCode() {
+		return
 	}
-	if first := p.Stages[0]; first.Grid() != nil && first.Grid().Strips() > 1 && (!p.Direct || p.Entered) {
-		before, _ := first.Cut()
-		first.Steps, first.In, first.InPixel = first.Steps[len(before.Steps):], before.Out, before.OutPixel
-		p.Stages = slices.Replace(p.Stages, 0, 1, before.Keeping(), first)
-	}
+	p.inOrder = slices.Clone(p.Stages)
 	if n := len(p.Stages) - 1; p.Stages[n].Grid() != nil && !p.acceptsStrips(p.Stages[n].Grid(), stream) {
 		p.Stages = append(p.Stages[:n], p.Stages[n].Keeping(), Copying(p.Stages[n]))
 	}
+
+	first := p.Stages[0]
+	if first.Grid() == nil || first.Grid().Strips() <= 1 || p.Direct && !p.Entered {
+		return
+	}
+	before, _ := first.Cut()
+	first.Steps, first.In, first.InPixel = first.Steps[len(before.Steps):], before.Out, before.OutPixel
+	p.recorded = slices.Concat([]kernels.Stage{before.Keeping(), first}, p.Stages[1:])
+	if p.Direct && !before.Computes() {
+		p.Stages[0].Joins++
+	} else {
+		p.Stages, p.recorded = p.recorded, nil
+	}
+}
+
+// Recorded returns the stages as checkpoints know them. These must suit any number of ranks, and a single one may read a JPEG
+// only from top to bottom.
+func (p *Image) Recorded() []kernels.Stage {
+	if p.recorded == nil {
+		return p.Stages
+	}
+	return p.recorded
 }
 
 // InOrder returns the image without the rows that bufferAroundCode keeps. Only a single thread can

@@ -18,7 +18,8 @@ func (p Pace) since(before Pace) Pace {
 	return Pace{p.Done - before.Done, p.Left, p.Busy - before.Busy, p.Starved - before.Starved, p.Moved - before.Moved}
 }
 
-func (p Pace) isStarved() bool { return p.Starved > p.Busy/4 }
+// IsStarved reports whether a link or a store is the limit.
+func (p Pace) IsStarved() bool { return p.Starved > p.Busy/4 }
 
 // speed returns rows a second. A thread that has not finished a row yet is about to.
 func (p Pace) speed() float64 {
@@ -47,9 +48,9 @@ func gain(paces []Pace, few int64) (sooner, end time.Duration) {
 	lately := longestBusy(paces) * 4 / 5
 	for _, p := range paces {
 		switch {
-		case p.Busy == 0, p.isStarved() && p.Left == 0 && p.Busy < lately:
+		case p.Busy == 0, p.IsStarved() && p.Left == 0 && p.Busy < lately:
 			continue
-		case p.isStarved():
+		case p.IsStarved():
 			starvedLeft, starvedSpeed = starvedLeft+float64(p.Left), starvedSpeed+p.speed()
 		default: // before its first chunk rows are done, a thread seems much slower than it is
 			longest = max(longest, float64(p.Left-few)*p.Busy.Seconds()/float64(max(1, p.Done, few)))
@@ -120,7 +121,7 @@ func weights(paces []Pace, few int64, before []float64) []float64 {
 	all, sum, sumBefore := make([]float64, len(paces)), 0.0, 0.0
 	for i, p := range paces {
 		if p.Busy > 0 {
-			if p.isStarved() { // a link that ends early loses less than a head that does
+			if p.IsStarved() { // a link that ends early loses less than a head that does
 				p.Busy += p.Busy / 4
 			} else if p.Left > 0 { // as in gain
 				p.Done = max(p.Done, few)
@@ -138,7 +139,7 @@ func weights(paces []Pace, few int64, before []float64) []float64 {
 func fedSpeed(paces []Pace) float64 {
 	var fed Pace
 	for _, p := range paces {
-		if p.isStarved() {
+		if p.IsStarved() {
 			fed.Done, fed.Busy = fed.Done+p.Done, fed.Busy+p.Busy-p.Starved
 		}
 	}
@@ -156,7 +157,7 @@ func concentrate(weights []float64, members []Pace, units float64) {
 	var pool, all float64
 	for m, weight := range weights {
 		all += weight
-		if members[m].isStarved() {
+		if members[m].IsStarved() {
 			starved, pool = append(starved, m), pool+weight
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/rowset"
 	"halorun/kernels"
 	"halorun/ranks/plan"
 )
@@ -90,6 +91,9 @@ func parseJob(t *testing.T, settings string) plan.Job {
 			ops = append(ops, value)
 		case name == "weights":
 			err = json.Unmarshal([]byte("["+value+"]"), &j.Weights)
+		case name == "called":
+			_, err = fmt.Sscanf(value, "%d-%d", &n[0], &n[1])
+			j.Called = []rowset.Set{{{Lo: n[0], Hi: n[1]}}}
 		case name == "link":
 			j.Link, err = strconv.ParseFloat(value, 64)
 		case name == "turns":
@@ -150,8 +154,6 @@ func stagesOf(t *testing.T, shape kernels.Shape, ops ...string) []kernels.Stage 
 		return []kernels.Stage{kernels.MeasuringStage(shape, kernels.Pixel{})}
 	case "survey":
 		return kernels.SurveyStages(shape, kernels.Pixel{})
-	case "keep":
-		return append([]kernels.Stage{kernels.Stage{In: shape, Out: shape}.Keeping()}, stagesOf(t, shape, ops[1:]...)...)
 	}
 
 	chain, err := kernels.Parse(ops)

@@ -38,6 +38,7 @@ type Job struct {
 	// These are nil in a job's first plan.
 	Held   [][][]kernels.Rows // by stage before the last, and by member: rows that it has, in any order
 	Former [][][]kernels.Rows // by stage and thread: the runs of the previous plan
+	Called []rowset.Set       // by stage: the strips for which their rank has results of user code
 }
 
 // Input is what the planner knows about INPUT.

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"halorun/kernels"
@@ -51,6 +52,10 @@ type Judge struct {
 	idle     int
 	finished bool // a thread with rows has finished them
 
+	// warmUp has by thread how long it has worked before its first rows. Once a plan has allowed for a link, a further one
+	// must save that twice, since paces mislead for as long.
+	warmUp []time.Duration
+
 	judged moment // when judgeTurns last looked
 }
 
@@ -58,11 +63,15 @@ type Judge struct {
 func (j *Judge) Hear(member int, threads []Pace, now time.Duration) Verdict {
 	if j.paces == nil {
 		j.paces, j.heard = make([]Pace, len(j.Plan.Readers)*j.Plan.Threads), make(map[int]bool)
+		j.warmUp = make([]time.Duration, len(j.paces))
 	}
 	j.heard[member] = true
 	for thread, runs := range j.Plan.Stages[j.Stage].ThreadsOf(member, j.Plan.Threads) {
 		p := j.corrected(member, threads[thread])
 		j.paces[member*j.Plan.Threads+thread] = p
+		if said := threads[thread]; said.Done == 0 && j.Link > 0 {
+			j.warmUp[member*j.Plan.Threads+thread] = said.Busy - said.Starved
+		}
 		j.finished = j.finished || len(runs) > 0 && p.Left == 0
 	}
 	if !HasRows(threads) {
@@ -98,14 +107,14 @@ func (j *Judge) corrected(member int, p Pace) Pace {
 	case j.Remote == nil:
 		p.Starved = 0
 	case !j.Remote[member]: // it only waits for the halo of its last tile, which a slow link may hold up
-		if p.Left <= max(2*int64(stage.TileRows), j.few()/2) && p.Done > 0 && p.isStarved() {
+		if p.Left <= max(2*int64(stage.TileRows), j.few()/2) && p.Done > 0 && p.IsStarved() {
 			p.Left = 0
 		}
 		p.Busy, p.Starved = max(p.Busy-p.Starved, p.Busy/10), 0
 		if p.Done > 0 && stage.ChunkRows > 0 { // it has also started, and decoded ahead
 			p.Done += j.few()
 		}
-	case p.isStarved() && p.Done < j.few():
+	case p.IsStarved() && p.Done < j.few():
 		p.Done = max(p.Done, min(j.few(), int64(float64(p.Moved)/j.RowBytes)))
 	}
 	return p
@@ -123,37 +132,66 @@ func (j *Judge) worthIt(now time.Duration) bool {
 	case j.Remote == nil && stage.ChunkRows == 0 && j.Plan.Plane != AllPlanes:
 		least, share = least/cheapness, share*cheapness
 	}
-	if j.Link > 0 && j.Of.Global() != nil && !j.Of.Measures() { // the head has most rows, and copies them to a new decision
-		share = min(share, 3)
-	}
 	least = cmp.Or(j.Least, max(least, planCosts*j.Planning))
 
 	members := byMember(j.paces, j.Plan.Threads)
-	var left, link, doubt float64
-	for _, p := range members {
+	var left, link, moved, doubt float64
+	for m, p := range members {
 		if j.Remote != nil && p.Left > 0 {
 			doubt = max(doubt, leastPeriod.Seconds()/max(p.Busy, leastPeriod).Seconds())
 		}
 		left += float64(p.Left)
-		if p.isStarved() && p.Left > 0 {
-			link += float64(p.Moved) / p.Busy.Seconds()
+		rate := float64(p.Moved) / max(p.Busy, time.Millisecond).Seconds()
+		if p.IsStarved() && p.Left > 0 {
+			link += rate
+		}
+		if j.Remote != nil && j.Remote[m] {
+			moved += rate
 		}
 	}
-	if j.Stage > 0 && j.Link > 0 && link == 0 && sooner > 0 { // the rows that change their member must travel
-		sooner -= seconds(left * sooner.Seconds() / end.Seconds() * j.RowBytes / j.Link)
+
+	next := weights(members, few, j.Weights)
+	switch known := cmp.Or(link, j.Link); {
+	case known == 0 || sooner <= 0:
+	case j.Stage == 0 && len(j.Plan.Fetchers) > 0: // a member may be fast only because it had its bytes
+		sooner = min(sooner, end-seconds(left/j.limitToLink(next, max(j.Link, moved))))
+	case j.Stage > 0 && (link == 0 || j.hasInput()): // the rows that change their member must travel
+		sooner -= seconds(left * sooner.Seconds() / end.Seconds() * j.RowBytes / known)
 	}
 
-	borrows := j.Of.Grid() != nil && !stage.KeepsCalls && link == 0 // that evens out all but links
-	worth := now > least && sooner > max(least, (now+end)/share, seconds(doubt*end.Seconds())) && ripe(j.paces, few) && !borrows
+	borrows := j.Of.Grid() != nil && !stage.KeepsCalls && !slices.ContainsFunc(members, Pace.IsStarved) // that evens out all but links
+	worth := now > least && sooner > max(least+2*j.longestWarmUp(), (now+end)/share, seconds(doubt*end.Seconds())) && ripe(j.paces, few) && !borrows
 	if !worth && (least >= 0 || borrows) {
 		return false
 	}
 	j.Repeated = repeated
 	if j.Remote != nil { // on one host, speeds mostly tell what the finished rows have cost
-		j.Weights, j.Link = weights(members, few, j.Weights), cmp.Or(link, j.Link)
+		j.Weights, j.Link = next, cmp.Or(link, j.Link)
 		concentrate(j.Weights, members, left/float64(few*int64(j.Plan.Threads)))
 	}
 	return true
+}
+
+// longestWarmUp leaves out the threads that are still without rows, since they may have stalled.
+func (j *Judge) longestWarmUp() (longest time.Duration) {
+	for thread, p := range j.paces {
+		if j.warmUp[thread] < p.Busy-p.Starved {
+			longest = max(longest, j.warmUp[thread])
+		}
+	}
+	return longest
+}
+
+// hasInput reports whether members have most of their rows from the stage before. If they starve, it is for results to leave.
+func (j *Judge) hasInput() bool {
+	var own, all int
+	for m, remote := range j.Remote {
+		if remote {
+			rows := j.Plan.Stages[j.Stage].RowsOf(m, j.Plan.Threads)
+			own, all = own+rows.And(j.Plan.Stages[j.Stage-1].RowsOf(m, j.Plan.Threads)).Len(), all+rows.Len()
+		}
+	}
+	return j.Of.Rearrange == nil && 10*own > 9*all
 }
 
 // mostRepeated is the share of a remote INPUT that new plans may read again, unless they halve a stage's time.

@@ -61,7 +61,7 @@ func checkHeld(t *testing.T, j plan.Job, p plan.Plan, stage int) {
 	}
 
 	computed := rowset.Union(s.Runs...)
-	if !s.Again && !j.Stages[stage].Measures() && computed.Without(rowset.Union(claims...)).Len() < computed.Len() {
+	if !j.Stages[stage].Measures() && computed.Without(rowset.Union(claims...)).Len() < computed.Len() {
 		t.Fatalf("stage %d of %+v computes rows again:%s", stage, j, show(p))
 	}
 }

@@ -48,9 +48,6 @@ func Decide(j Job) Plan {
 	for i := range j.Stages {
 		p.Stages = append(p.Stages, j.nextStage(p, i))
 	}
-	if j.keepsInputForCalls() {
-		p.Stages[0].followStrips(p.Stages[1], j)
-	}
 	for m, reads := range j.Input.Readers {
 		if !reads && j.Input.Fetched && (j.Input.Again && m < j.Ranks || p.Stages[0].Computes(m, p.Threads)) {
 			p.Readers[m], p.Fetchers = true, append(p.Fetchers, m)

@@ -30,8 +30,6 @@ type Stage struct {
 	OwnHalos bool `json:"own_halos"`
 	// KeepsCalls means that no rank borrows calls of user code, for the same reason.
 	KeepsCalls bool `json:"keeps_calls"`
-	// Again means that the stage was finished, but ranks decode rows again that would take longer on a link.
-	Again bool `json:"again,omitempty"`
 	// InTurn means that tiles or chunk rows are dealt to the threads in turn.
 	InTurn bool `json:"in_turn"`
 

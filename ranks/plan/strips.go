@@ -15,56 +15,22 @@ import (
 // code, so it uses one thread. No run, and so no tile, has rows of two strips.
 func gridPlan(stage int, s kernels.Stage, j Job, need rowset.Set, former [][]kernels.Rows) Stage {
 	g := s.Grid()
-	costs := make([]int, g.Strips())
+	costs, called := make([]int, g.Strips()), make([]bool, g.Strips())
 	for i := range costs {
 		if len(need.Within(g.Strip(i))) > 0 {
-			costs[i] = stripCost(g, g.Strip(i))
+			costs[i], called[i] = stripCost(g, g.Strip(i)), j.Called != nil && j.Called[stage].Has(g.Strip(i))
 		}
 	}
 	p := Stage{TileRows: min(j.rows(stage, tilesize.Rows(s)), g.Result().Height), Runs: make([][]kernels.Rows, j.Ranks*j.Threads)}
 	if j.Link == 0 {
 		j.Weights = nil
 	}
-	for strip, rank := range stripOwners(costs, formerOwners(g, j, former), j.rankWeights()) {
+	for strip, rank := range stripOwners(costs, formerOwners(g, j, former), called, j.rankWeights()) {
 		if costs[strip] > 0 {
 			p.Runs[rank*j.Threads] = append(p.Runs[rank*j.Threads], need.Within(g.Strip(strip))...)
 		}
 	}
 	return p
-}
-
-// keepsInputForCalls reports whether hosts decode INPUT in a stage of its own, before user code gets it.
-func (j Job) keepsInputForCalls() bool {
-	if !j.Spread || j.Leaving > 0 || j.First > 0 || j.Plane == AllPlanes || len(j.Stages) < 2 {
-		return false
-	}
-	return j.Stages[0].OnlyKeeps() && j.Stages[1].Grid() != nil && j.staysOnRanks(1) && j.Input.Fetched
-}
-
-// followStrips lets each rank decode the rows of its strips in the next stage, so that no pixels cross a link. It changes a stage
-// that has not begun. If the link is the limit, it also changes a finished one, whose rows are then decoded again.
-func (p *Stage) followStrips(next Stage, j Job) {
-	left := rowset.Union(p.Runs...)
-	p.Again = j.Link > 0 && len(left) == 0
-	if p.Held != nil && !p.Again {
-		return
-	}
-
-	var decoded rowset.Set
-	for m := range j.Ranks {
-		own := rowset.Union(next.ThreadsOf(m, j.Threads)...).Without(rowset.Union(p.HeldBy(m)))
-		tiles, threads := rowset.Cut(own, p.TileRows), p.ThreadsOf(m, j.Threads)
-		for t := range threads {
-			threads[t] = rowset.Union(tiles[t*len(tiles)/j.Threads : (t+1)*len(tiles)/j.Threads])
-		}
-		decoded = rowset.Union(decoded, own)
-	}
-	p.Runs[0] = rowset.Union(p.Runs[0], left.Without(decoded)) // for strips that are finished or skipped
-	for m := range p.Held {
-		p.Held[m] = rowset.Union(p.HeldBy(m)).Without(decoded)
-	}
-	p.Again = p.Again && len(decoded) > 0
-	p.Balanced = p.Balanced && !p.Again
 }
 
 // formerOwners returns the rank that had each strip in the previous plan, or -1.
@@ -80,9 +46,9 @@ func formerOwners(g *kernels.Grid, j Job, former [][]kernels.Rows) []int {
 	return owners
 }
 
-// stripOwners returns the rank of each strip that has a cost. A rank keeps its strips as far as its
-// share goes, since it has results for them. The other strips fill up the shares, in order.
-func stripOwners(costs, former []int, weights []float64) []int {
+// stripOwners returns the rank of each strip that has a cost. A rank keeps the strips that are called, since their
+// results would have to travel, and its others as far as its share goes. The other strips fill up the shares, in order.
+func stripOwners(costs, former []int, called []bool, weights []float64) []int {
 	all, weight := 0.0, 0.0
 	for _, cost := range costs {
 		all += float64(cost)
@@ -97,7 +63,8 @@ func stripOwners(costs, former []int, weights []float64) []int {
 		room[rank] = all * w
 	}
 	for strip, rank := range former {
-		if size := float64(costs[strip]) * weight; rank >= 0 && (room[rank] > size/2 || weights[rank] == slices.Max(weights) && room[rank] > 0) {
+		size := float64(costs[strip]) * weight
+		if rank >= 0 && (called[strip] || room[rank] > size/2 || weights[rank] == slices.Max(weights) && room[rank] > 0) {
 			owners[strip], room[rank] = rank, max(0, room[rank]-size)
 		}
 	}

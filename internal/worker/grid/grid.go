@@ -132,6 +132,24 @@ func (g *Grid) BatchesOf(rows []kernels.Rows) rowset.Set {
 	return rowset.Union(all)
 }
 
+// Called returns the strips of which a call has begun, among those with any of the rows. g may be nil.
+func (g *Grid) Called(rows rowset.Set) (called rowset.Set) {
+	if g == nil {
+		return nil
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	begun := slices.Sorted(maps.Keys(g.results))
+	for strip := range g.op.Strips() {
+		batches := g.batches.of(strip)
+		i, _ := slices.BinarySearch(begun, batches.Lo)
+		if i < len(begun) && begun[i] < batches.Hi && len(rows.Within(g.op.Strip(strip))) > 0 {
+			called = called.With(g.op.Strip(strip))
+		}
+	}
+	return called
+}
+
 // Keep drops all results but the wanted ones, and returns the batches that it kept. They include
 // calls that have not ended if begun is set.
 func (g *Grid) Keep(wanted rowset.Set, begun bool) rowset.Set {

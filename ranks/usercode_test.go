@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"image"
+	"image/jpeg"
 	"maps"
 	"math/rand/v2"
 	"os"
@@ -12,6 +14,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"halorun/comm/commtest"
@@ -23,6 +26,7 @@ import (
 	"halorun/kernels/dtype"
 	"halorun/ranks"
 	"halorun/ranks/checkpoint"
+	"halorun/ranks/meter"
 )
 
 // mirror stands in for user code. Its result has one band, which depends on the block's place, its size and all of its
@@ -177,6 +181,63 @@ func TestIdleRanksBorrowBlocks(t *testing.T) {
 	}}
 	run(t, codeJob(in, m, "ppm", "exec:command=a,block=16,halo=2"), setup{size: 3, hosts: 1})
 	m.mustCallOnce(t)
+}
+
+// A host that has waited for its own rows would wait longer for those of others.
+func TestStarvedRankBorrowsNothing(t *testing.T) {
+	t.Parallel()
+	in := filepath.Join(t.TempDir(), "in.ppm")
+	testImage(t, in, 3*16, 4*16, 3, 4)
+	for sending, borrows := range map[time.Duration]bool{0: true, time.Second: false} {
+		synctest.Test(t, func(t *testing.T) {
+			pause := func(d time.Duration) { time.Sleep(d) } // on the clock of synctest
+			code := []*mirror{{before: func(worker.Block) { pause(3 * time.Second) }}, {before: func(worker.Block) { pause(time.Second / 100) }}}
+			runWorld(t, codeJob(in, new(mirror), "ppm", "exec:command=a,block=16"), setup{size: 2}, func(m int) member {
+				withCode := func(j ranks.Job) ranks.Job {
+					j.Caller.Workers = code[m]
+					if m > 0 {
+						j.Input.Path = "/nowhere"
+					}
+					return j
+				}
+				at := func(step string, _ int) {
+					if m == 0 && step == "scatter" {
+						pause(sending)
+					}
+				}
+				return member{host: fmt.Sprint(m), job: withCode, probe: meter.Probe{At: at, Gain: time.Hour}}
+			})
+			if calls := len(code[1].calls); (calls > 6) != borrows {
+				t.Errorf("with %v for a message, the other host has made %d of 12 calls", sending, calls)
+			}
+		})
+	}
+}
+
+// One rank reads a JPEG from the top and keeps its rows, and several read their own. Their checkpoints are the same.
+func TestCallsOnAJPEGAreResumedByAnyNumberOfRanks(t *testing.T) {
+	t.Parallel()
+	picture, in := filepath.Join(t.TempDir(), "in.ppm"), filepath.Join(t.TempDir(), "in.jpg")
+	testImage(t, picture, 3*32, 8*32, 3, 4)
+	file, err := os.ReadFile(picture)
+	must(t, err)
+	var encoded bytes.Buffer
+	must(t, jpeg.Encode(&encoded, &image.Gray{Pix: file[len(file)-96*256:], Stride: 96, Rect: image.Rect(0, 0, 96, 256)}, nil))
+	must(t, os.WriteFile(in, encoded.Bytes(), 0o666))
+	want := run(t, codeJob(in, new(mirror), "png", "exec:command=a,block=32,halo=5"), setup{size: 1})
+
+	for _, sizes := range [][]int{{1, 3}, {3, 1}} {
+		m, dir := new(mirror), t.TempDir()
+		for attempt, size := range sizes {
+			job := codeJob(in, m, "png", "exec:command=a,block=32,halo=5")
+			job.Read.Parallel = size > 1
+			job.Checkpoint = checkpoint.Options{Mode: checkpoint.Every, Every: time.Hour, Dir: dir, Name: fmt.Sprint("a", attempt), Resume: attempt > 0}
+			if !bytes.Equal(run(t, job, setup{size: size, hosts: 1}), want) {
+				t.Errorf("%v ranks: attempt %d has other bytes", sizes, attempt)
+			}
+		}
+		m.mustCallOnce(t)
+	}
 }
 
 // As many ranks as there are blocks compute them all at the same time.

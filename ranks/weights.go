@@ -138,7 +138,7 @@ func (r *Rank) leastOfHead(weights []float64) float64 {
 // hosts pay after all. It has done a share of the stage with that usage. If so, later estimates begin with its cost.
 func (r *Rank) isUnderestimated(used rankstats.Usage, done float64) bool {
 	const leastSeconds, leastLeft, leastGain = 0.3, 2, 2
-	if used.AgeSeconds < leastSeconds || done == 0 || used.AgeSeconds*(1-done)/done < leastLeft {
+	if min(used.AgeSeconds, used.CPUSeconds) < leastSeconds || done == 0 || used.AgeSeconds*(1-done)/done < leastLeft {
 		return false
 	}
 	estimate, _ := r.costs()

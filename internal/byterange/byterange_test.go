@@ -33,6 +33,9 @@ func TestSetIsAMask(t *testing.T) {
 		check("With", setOf(mask).With(x), mask|ofX)
 		check("With nothing", setOf(mask).With(Range{x.To, x.To}), mask)
 		check("Outside", setOf(mask).Outside(x), ofX&^mask)
+		if got := setOf(mask).Around(x.From); got.Has(x.From) != (mask>>x.From&1 == 1) || got.Len() > 0 && !slices.Contains(setOf(mask), got) {
+			t.Errorf("%v has %v around %d", setOf(mask), got, x.From)
+		}
 		if got := setOf(mask).Prefix(); got != int64(bits.TrailingZeros64(^mask)) {
 			t.Errorf("the prefix of %v is %d", setOf(mask), got)
 		}

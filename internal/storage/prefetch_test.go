@@ -270,3 +270,53 @@ func TestExpectedBytesNeedNoFurtherRequest(t *testing.T) {
 		}
 	})
 }
+
+// fromHead runs a test with an object that answers one request at a time.
+func fromHead(t *testing.T, size int64, test func(t *testing.T, s *counted, o storage.Object)) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &counted{Object: &slow{content: make([]byte, size)}}
+		o := storage.ReadAhead(t.Context(), s, size, 4<<20)
+		defer o.Close()
+		test(t, s, o)
+	})
+}
+
+func TestWaitingNeighboursShareARequest(t *testing.T) {
+	const part = 64 << 10
+	fromHead(t, 8*part, func(t *testing.T, s *counted, o storage.Object) {
+		var all [5]storage.Prefetch
+		for i := range all {
+			all[i].Add(o, int64(i+i/4)*part, part)
+			all[i].Start()
+			defer all[i].End()
+		}
+		if !all[4].Late() {
+			t.Error("the last part is not late")
+		}
+		time.Sleep(time.Minute) // on the clock of synctest
+		if n := s.requests.Load(); n != 3 {
+			t.Errorf("%d requests, want one for the first part, one for the next three, and one after the gap", n)
+		}
+	})
+}
+
+func TestStreamBeginsAtOnceAndLeavesOutItsGaps(t *testing.T) {
+	const first, gap, second = 100 << 10, 20 << 20, 10 << 20
+	fromHead(t, first+gap+second, func(t *testing.T, s *counted, o storage.Object) {
+		var v storage.Prefetch
+		v.Add(o, 0, first)
+		v.Add(o, first+gap, second)
+		v.Stream()
+		time.Sleep(time.Minute) // on the clock of synctest
+		began, b := time.Now(), make([]byte, first)
+		for _, at := range []int64{0, first + gap} {
+			if _, err := o.ReadAt(t.Context(), at, b); err != nil || time.Since(began) > 0 {
+				t.Errorf("the bytes at %d came after %v: %v", at, time.Since(began), err)
+			}
+		}
+		time.Sleep(time.Minute) // on the clock of synctest
+		if n := s.bytes.Load(); n > 4<<20 {
+			t.Errorf("%d bytes were fetched ahead", n)
+		}
+	})
+}

@@ -38,6 +38,13 @@ func TestVerdicts(t *testing.T) {
 		"one link is slow":           {spread: true, paces: []Pace{{}, idle, starved}, want: Again},
 		"a host has only just begun": {spread: true, paces: []Pace{idle, {Left: 1000, Busy: s / 10}}, want: GoOn},
 		"the head waits for a halo":  {spread: true, paces: []Pace{{Done: 990, Left: 10, Busy: 10 * s, Starved: 5 * s}, starved}, want: Again},
+		"a long pace is trusted":     {spread: true, paces: []Pace{{Done: 100, Busy: 5 * s}, {Done: 100, Left: 1000, Busy: 5 * s}}, want: Again},
+		"a short one is in doubt":    {spread: true, paces: []Pace{{Done: 20, Busy: s / 2}, {Done: 20, Left: 1000, Busy: s / 2}}, want: GoOn},
+		"a link has just got free":   {spread: true, paces: []Pace{slowHead, {Done: 3000, Busy: 9 * s, Starved: 8 * s}, starved}, want: GoOn},
+		"that has not helped":        {spread: true, paces: []Pace{slowHead, {Done: 3000, Busy: 5 * s, Starved: 4 * s}, starved}, want: Again},
+		"a host has had its bytes": {
+			judge: Judge{Plan: Plan{Fetchers: []int{1}}, Measured: Measured{Link: 1}}, spread: true, paces: []Pace{slow, idle}, want: GoOn,
+		},
 		"a store serves in turn": {
 			judge: Judge{RemoteBytes: 1 << 40}, paces: []Pace{{Done: 1000, Busy: 10 * s, Starved: 9 * s}, starved, {Left: 1000, Busy: 10 * s}}, want: GoOn,
 		},
@@ -144,6 +151,32 @@ func TestWeightsOfCosts(t *testing.T) {
 		got := c.costs.Weights(0, 1)
 		if !slices.EqualFunc(got, c.want, func(a, b float64) bool { return math.Round(100*a) == b }) {
 			t.Errorf("%s: %.2f", name, got)
+		}
+	}
+}
+
+// Rows do not move to the head if their pixels take longer on the link than the results for which their host waits.
+func TestRowsStayWhereTheirResultsAreLate(t *testing.T) {
+	halves, onHead := [][]kernels.Rows{{{Hi: 1000}}, {{Lo: 1000, Hi: 2000}}}, [][]kernels.Rows{{{Hi: 2000}}, nil}
+	for want, before := range map[Verdict][][]kernels.Rows{GoOn: halves, Again: onHead} {
+		j := Judge{Stage: 1, Remote: remote(2), RowBytes: 1000}
+		j.Plan = Plan{Readers: make([]bool, 2), Threads: 1, Stages: []Stage{{Runs: before}, {TileRows: 10, Runs: halves}}}
+		j.Hear(0, []Pace{{Done: 1000, Busy: time.Second}}, time.Second)
+		starved := Pace{Done: 200, Left: 800, Busy: 2 * time.Second, Starved: 1900 * time.Millisecond, Moved: 200 * 100}
+		if got := j.Hear(1, []Pace{starved}, 2*time.Second); got != want {
+			t.Errorf("after %v: verdict %d, want %d", before, got, want)
+		}
+	}
+}
+
+func TestFurtherPlanMustSaveTheWarmUp(t *testing.T) {
+	for warmUp, want := range map[time.Duration]Verdict{time.Second: Again, 5 * time.Second: GoOn} {
+		j := Judge{Remote: remote(2), Measured: Measured{Link: 1e9}}
+		j.Plan = Plan{Readers: make([]bool, 2), Threads: 1, Stages: []Stage{{TileRows: 10, Runs: [][]kernels.Rows{{{Hi: 1}}, {{Lo: 1, Hi: 2}}}}}}
+		j.Hear(1, []Pace{{Left: 1000, Busy: warmUp}}, warmUp)
+		j.Hear(1, []Pace{{Done: 500, Left: 500, Busy: 10 * time.Second}}, 10*time.Second)
+		if got := j.Hear(0, []Pace{{Done: 1000, Busy: 10 * time.Second}}, 10*time.Second); got != want {
+			t.Errorf("after a warm-up of %v: verdict %d, want %d", warmUp, got, want)
 		}
 	}
 }

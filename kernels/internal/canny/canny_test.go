@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"halorun/internal/testutil/testsample"
@@ -230,6 +231,10 @@ func TestBitplanes(t *testing.T) {
 			if x < n && out[x] != [...]byte{0, 0, 255}[label] {
 				t.Fatalf("%d labels, %d at %d: %d", n, label, x, out[x])
 			}
+		}
+		UnpackLabels(out[:n], weak[:words], edge[:words])
+		if !slices.Equal(out[:n], labels) {
+			t.Fatalf("%v came back as %v", labels, out[:n])
 		}
 		if weak[words] != guard || edge[words] != guard || out[n] != guard {
 			t.Fatalf("%d labels: writes beyond the end", n)

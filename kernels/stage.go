@@ -26,7 +26,7 @@ type Stage struct {
 	OverVolume bool
 	// Layout is zero unless the stage is Tall.
 	Layout slabs.Layout
-	// Joins counts the stages of version 0.5 that are part of this one, but the last. Checkpoints still number the stages in that way.
+	// Joins counts the further stages that version 0.5 had in place of this one. Checkpoints still number the stages in that way.
 	Joins int
 
 	floated dtype.Type // the first type that was made float32 for arithmetic; else uint8

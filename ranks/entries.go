@@ -24,7 +24,8 @@ import (
 
 // needsEntries reports whether a table of entry points pays, for so many members and threads in all.
 func (j Job) needsEntries(p *recipe.Image, members, threads int) bool {
-	sharesDecoder := members == 1 && threads <= mostSharing && !p.Chunks.Any() && !storage.IsAddress(j.Input.Path)
+	fewRead := threads <= mostSharing || p.Stages[0].Grid() != nil // one thread reads for user code
+	sharesDecoder := members == 1 && fewRead && !p.Chunks.Any() && !storage.IsAddress(j.Input.Path)
 	return p.Search != "" && p.Stack == nil && threads > 1 && !sharesDecoder
 }
 

@@ -23,7 +23,9 @@ import (
 //	                       └──── lend to B ──────► lender        lender ◄─ result ─────────── borrower
 //
 // The borrower records the result, and keeps it until the lender has used it. So the loss of either costs only the calls
-// that it has begun. A rank that has starved for its link neither lends nor borrows, since samples take longer than its INPUT.
+// that it has begun.
+//
+// A rank whose link is its limit neither lends nor borrows: samples would load that link even more.
 
 // lending is a rank's state as a lender and a borrower, for one plan of a stage.
 type lending struct {
@@ -40,9 +42,9 @@ type lending struct {
 	ownOrder chan order
 }
 
-// idle is a rank's message to the head when all calls of a rank have begun: at first its own, and then those of its lender.
+// idle is the message with which a rank tells the head that it has no call to make.
 type idle struct {
-	Former  int32
+	Former  int32 // the rank whose calls have all begun: at first the sender, and then its lender
 	Borrows bool
 }
 
@@ -70,7 +72,9 @@ type loan struct {
 func (r *Rank) lend(ctx context.Context, g *errgroup.Group, stage int, run *grid.Run, calls []int) {
 	w := r.world
 	l := &lending{
-		w, r.meter, r.probe, stage, run, r.round, w.Tag(), w.Tag(), w.Tag(), w.Tag(), make(chan idle, 1), make(chan order, 2*w.Size()),
+		world: w, meter: r.meter, probe: r.probe, stage: stage, run: run, round: r.round,
+		idle: w.Tag(), order: w.Tag(), lent: w.Tag(), returned: w.Tag(),
+		ownIdle: make(chan idle, 1), ownOrder: make(chan order, 2*w.Size()),
 	}
 	if r.plan.Stages[stage].KeepsCalls {
 		clear(calls)
@@ -158,8 +162,8 @@ func (l *lending) lendTo(ctx context.Context, borrower int) error {
 	announce := func(batch int) error {
 		return sendFixed(ctx, l.world.World, borrower, l.lent, loan{int64(batch), int64(l.run.Released())})
 	}
-	for !l.starves() {
-		batch, ok, err := l.run.Lend(ctx, func(batch int, samples []byte) error {
+	for {
+		batch, ok, err := l.run.Lend(ctx, l.isFed, func(batch int, samples []byte) error {
 			if err := announce(batch); err != nil {
 				return err
 			}
@@ -179,10 +183,12 @@ func (l *lending) lendTo(ctx context.Context, borrower int) error {
 			return err
 		}
 	}
-	return announce(-1)
 }
 
-func (l *lending) starves() bool { return l.round.currentPaces()[0].IsStarved() }
+// isFed reports whether this rank has seldom waited for its link so far.
+func (l *lending) isFed() bool {
+	return l.world.BesideHead(l.world.Rank()) || !l.round.currentPaces()[0].IsStarved()
+}
 
 // borrowFrom computes batches of another rank until it has none left.
 func (l *lending) borrowFrom(ctx context.Context, lender int) error {
@@ -225,7 +231,7 @@ func (l *lending) borrow(ctx context.Context, lender, batch int) error {
 }
 
 func (l *lending) sendIdle(ctx context.Context, former int) error {
-	said := idle{int32(former), !l.starves()}
+	said := idle{int32(former), l.isFed()}
 	if l.world.IsHead() {
 		l.ownIdle <- said
 		return nil

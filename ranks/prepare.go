@@ -285,7 +285,7 @@ func (j Job) forSink(p *recipe.Image) sink.Config {
 	c := sink.Config{
 		Output: p.Output, File: j.Output.draft(), Stage: checkpoint.StageNumber(p.Stages, last), Threads: j.threads(), Fsync: j.Fsync,
 		Reserve: j.Caller.Workers != nil, FromCode: p.Stages[last].Grid() != nil,
-		SequentialInput: !p.Direct && !p.RunsCode(), // user code gets its rows in another order
+		InTurn: !p.Direct && !p.RunsCode(), // user code gets its rows in another order
 	}
 	c.RunsCode, c.Room = p.RunsCode(), sync.OnceValue(j.room)
 	c.ScratchRoom = func() int64 { return diskFor(scratch.Folder(j.Scratch)).Free }

@@ -214,6 +214,34 @@ func TestStarvedRankBorrowsNothing(t *testing.T) {
 	}
 }
 
+// A host that has waited only for the start of its rows lends their calls.
+func TestHostLendsAfterItsRowsHaveArrived(t *testing.T) {
+	t.Parallel()
+	in := filepath.Join(t.TempDir(), "in.ppm")
+	testImage(t, in, 12*16, 2*16, 3, 4)
+	synctest.Test(t, func(t *testing.T) {
+		m := &mirror{before: func(worker.Block) { time.Sleep(time.Second) }} // on the clock of synctest
+		at := func(step string, _ int) {
+			if step == "scatter" {
+				time.Sleep(time.Second / 10) // on the clock of synctest
+			}
+		}
+		began := time.Now()
+		runWorld(t, codeJob(in, m, "ppm", "exec:command=a,block=16"), setup{size: 8}, func(rank int) member {
+			withoutFile := func(j ranks.Job) ranks.Job {
+				if rank > 0 {
+					j.Input.Path = "/nowhere"
+				}
+				return j
+			}
+			return member{host: fmt.Sprint(rank), job: withoutFile, probe: meter.Probe{At: at, Gain: time.Hour}}
+		})
+		if took := time.Since(began); took > 6*time.Second {
+			t.Errorf("8 ranks take %v for 24 calls of a second", took)
+		}
+	})
+}
+
 // One rank reads a JPEG from the top and keeps its rows, and several read their own. Their checkpoints are the same.
 func TestCallsOnAJPEGAreResumedByAnyNumberOfRanks(t *testing.T) {
 	t.Parallel()

@@ -82,12 +82,13 @@ func (r *Rank) knowsCosts() bool { return !r.image.RunsCode() && r.probe.At == n
 // all rows. link is what all rows cost the head's link, or 0 if that is unknown.
 func (r *Rank) estimateWeights(readers []bool, serial bool, link float64) []float64 {
 	p, head, size := r.image, r.job.Head, len(readers)
-	compute, serving := r.costs()
 	if serial && r.keepsAllRows() {
 		weights := make([]float64, size)
 		weights[head] = 1
 		return weights
 	}
+
+	compute, serving := r.costs()
 	if !r.knowsCosts() && link == 0 {
 		compute *= unknownFactor
 	}

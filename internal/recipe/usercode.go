@@ -41,7 +41,7 @@ func (p *Image) RunsCode() bool {
 
 // bufferAroundCode adds stages that store the rows before and after user code, so that ranks can
 // compute its strips of blocks in any order. The code's input is stored if INPUT can only be read
-// from top to bottom. Its result is stored unless OUTPUT takes strips in any order.
+// from top to bottom, or if operations on a JPEG come first. Its result is stored unless OUTPUT takes strips in any order.
 func (p *Image) bufferAroundCode(stream bool) {
 	if !p.RunsCode() {
 		return
@@ -59,7 +59,7 @@ func (p *Image) bufferAroundCode(stream bool) {
 	first.Steps, first.In, first.InPixel = first.Steps[len(before.Steps):], before.Out, before.OutPixel
 	p.recorded = slices.Concat([]kernels.Stage{before.Keeping(), first}, p.Stages[1:])
 	if p.Direct && !before.Computes() {
-		p.Stages[0].Joins++
+		p.Stages[0].Joins++ // checkpoints still count the stage that would keep the rows
 	} else {
 		p.Stages, p.recorded = p.recorded, nil
 	}

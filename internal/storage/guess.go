@@ -50,7 +50,7 @@ func (a *Ahead) requestOnMiss(at, n int64) *extent {
 		before.Range, before.sequence = a.extents[i-1].Range, a.extents[i-1].sequence
 	}
 	switch {
-	case a.stream.Around(at).Has(at):
+	case a.stream.Around(at).Len() > 0:
 		if at > before.To+mostGap && len(a.starts) < mostStarts {
 			a.starts = append(a.starts, at)
 		}

@@ -154,7 +154,7 @@ func (y yardstick) evidence(m *member, heartbeat time.Duration) (why string, isU
 	}
 	mayReturnSoon := l.AwaitsOn == control.ByAnyFile && l.starved.Seconds() < slowFactor*y.grain.without(m.host)
 	if l.Awaits != "" && l.starved > longestSample && !mayReturnSoon {
-		return fmt.Sprintf("%s is slow: it has waited for %.0f s", l.Awaits, l.starved.Seconds()), false
+		return fmt.Sprintf("%s is slow, and has held it up for %.0f s", l.Awaits, l.starved.Seconds()), false
 	}
 	return "", false
 }

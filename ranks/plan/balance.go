@@ -21,6 +21,10 @@ func (p Pace) since(before Pace) Pace {
 // IsStarved reports whether a link or a store is the limit.
 func (p Pace) IsStarved() bool { return p.Starved > p.Busy/4 }
 
+func (p Pace) bytesASecond() float64 {
+	return float64(p.Moved) / max(p.Busy, time.Millisecond).Seconds()
+}
+
 // speed returns rows a second. A thread that has not finished a row yet is about to.
 func (p Pace) speed() float64 {
 	return float64(max(1, p.Done)) / max(p.Busy, time.Microsecond).Seconds()
@@ -35,14 +39,15 @@ const (
 	leastGain = 250 * time.Millisecond
 	cheapness = 10
 
-	leastPeriod = 300 * time.Millisecond // by which the pace of another host may be off
+	leastPeriod = 300 * time.Millisecond // a shorter pace of another host is mostly chance
 )
 
 // gain returns how much sooner a stage ends if all threads share what is left, and when it ends otherwise.
 // A thread's last few rows cannot be shared, and an interrupted thread repeats the work of as many.
 //
 // The parameter few is that number of rows. Threads that starve may share a link or a store, whose bytes go to the others when one
-// has finished. So they count as one, and with them for a while those that have finished.
+// has finished. So they count as one. The speed of one that has lately finished still counts, since the
+// others have yet to show that they inherit it.
 func gain(paces []Pace, few int64) (sooner, end time.Duration) {
 	var left, speed, longest, starvedLeft, starvedSpeed float64
 	lately := longestBusy(paces) * 4 / 5
@@ -96,10 +101,13 @@ func ripe(paces []Pace, few int64) bool {
 // byMember joins the paces of each member's threads.
 func byMember(paces []Pace, threads int) []Pace {
 	all := make([]Pace, len(paces)/threads)
-	for l, p := range paces {
-		m := &all[l/threads]
-		m.Done, m.Left, m.Moved = m.Done+p.Done, m.Left+p.Left, m.Moved+p.Moved
-		m.Busy, m.Starved = m.Busy+p.Busy/time.Duration(threads), m.Starved+p.Starved/time.Duration(threads)
+	for i := range all {
+		m, working := &all[i], time.Duration(0) // user code uses one thread
+		for _, p := range paces[i*threads:][:threads] {
+			m.Done, m.Left, m.Moved = m.Done+p.Done, m.Left+p.Left, m.Moved+p.Moved
+			m.Busy, m.Starved, working = m.Busy+p.Busy, m.Starved+p.Starved, working+min(1, p.Busy)
+		}
+		m.Busy, m.Starved = m.Busy/max(1, working), m.Starved/max(1, working)
 	}
 	return all
 }

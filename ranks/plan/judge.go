@@ -52,8 +52,8 @@ type Judge struct {
 	idle     int
 	finished bool // a thread with rows has finished them
 
-	// warmUp has by thread how long it has worked before its first rows. Once a plan has allowed for a link, a further one
-	// must save that twice, since paces mislead for as long.
+	// warmUp has by thread how long it has worked before its first rows. It is measured once a link
+	// has caused a plan. A further plan would cost that time again.
 	warmUp []time.Duration
 
 	judged moment // when judgeTurns last looked
@@ -135,32 +135,26 @@ func (j *Judge) worthIt(now time.Duration) bool {
 	least = cmp.Or(j.Least, max(least, planCosts*j.Planning))
 
 	members := byMember(j.paces, j.Plan.Threads)
-	var left, link, moved, doubt float64
-	for m, p := range members {
-		if j.Remote != nil && p.Left > 0 {
-			doubt = max(doubt, leastPeriod.Seconds()/max(p.Busy, leastPeriod).Seconds())
-		}
+	next, left, link := weights(members, few, j.Weights), 0.0, 0.0
+	for _, p := range members {
 		left += float64(p.Left)
-		rate := float64(p.Moved) / max(p.Busy, time.Millisecond).Seconds()
 		if p.IsStarved() && p.Left > 0 {
-			link += rate
-		}
-		if j.Remote != nil && j.Remote[m] {
-			moved += rate
+			link += p.bytesASecond()
 		}
 	}
-
-	next := weights(members, few, j.Weights)
 	switch known := cmp.Or(link, j.Link); {
 	case known == 0 || sooner <= 0:
 	case j.Stage == 0 && len(j.Plan.Fetchers) > 0: // a member may be fast only because it had its bytes
-		sooner = min(sooner, end-seconds(left/j.limitToLink(next, max(j.Link, moved))))
+		speed := j.limitToLink(next, max(j.Link, j.remoteBytesASecond(members))) // lowers next, too
+		sooner = min(sooner, end-seconds(left/speed))
 	case j.Stage > 0 && (link == 0 || j.hasInput()): // the rows that change their member must travel
 		sooner -= seconds(left * sooner.Seconds() / end.Seconds() * j.RowBytes / known)
 	}
 
-	borrows := j.Of.Grid() != nil && !stage.KeepsCalls && !slices.ContainsFunc(members, Pace.IsStarved) // that evens out all but links
-	worth := now > least && sooner > max(least+2*j.longestWarmUp(), (now+end)/share, seconds(doubt*end.Seconds())) && ripe(j.paces, few) && !borrows
+	// Borrowing evens out all but links.
+	borrows := j.Of.Grid() != nil && !stage.KeepsCalls && !slices.ContainsFunc(members, Pace.IsStarved)
+	needed := max(least+2*j.longestWarmUp(), (now+end)/share, seconds(j.doubt(members)*end.Seconds()))
+	worth := now > least && sooner > needed && ripe(j.paces, few) && !borrows
 	if !worth && (least >= 0 || borrows) {
 		return false
 	}
@@ -172,17 +166,37 @@ func (j *Judge) worthIt(now time.Duration) bool {
 	return true
 }
 
+// doubt returns by which share the predicted end may be wrong, since paces are short.
+func (j *Judge) doubt(members []Pace) (share float64) {
+	for _, p := range members {
+		if j.Remote != nil && p.Left > 0 {
+			share = max(share, leastPeriod.Seconds()/max(p.Busy, leastPeriod).Seconds())
+		}
+	}
+	return share
+}
+
+func (j *Judge) remoteBytesASecond(members []Pace) (sum float64) {
+	for m, isRemote := range j.Remote {
+		if isRemote {
+			sum += members[m].bytesASecond()
+		}
+	}
+	return sum
+}
+
 // longestWarmUp leaves out the threads that are still without rows, since they may have stalled.
 func (j *Judge) longestWarmUp() (longest time.Duration) {
 	for thread, p := range j.paces {
-		if j.warmUp[thread] < p.Busy-p.Starved {
+		if p.Done > 0 {
 			longest = max(longest, j.warmUp[thread])
 		}
 	}
 	return longest
 }
 
-// hasInput reports whether members have most of their rows from the stage before. If they starve, it is for results to leave.
+// hasInput reports whether other hosts already have the input of most of their rows. They then wait
+// only for their results to leave.
 func (j *Judge) hasInput() bool {
 	var own, all int
 	for m, remote := range j.Remote {

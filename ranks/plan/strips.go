@@ -16,9 +16,11 @@ import (
 func gridPlan(stage int, s kernels.Stage, j Job, need rowset.Set, former [][]kernels.Rows) Stage {
 	g := s.Grid()
 	costs, called := make([]int, g.Strips()), make([]bool, g.Strips())
+	toHead := stage == len(j.Stages)-1 && j.Link > 0 && slices.Contains(j.Output.Writers, false)
+	stays := j.Called != nil && !toHead // such results must travel in any case
 	for i := range costs {
 		if len(need.Within(g.Strip(i))) > 0 {
-			costs[i], called[i] = stripCost(g, g.Strip(i)), j.Called != nil && j.Called[stage].Has(g.Strip(i))
+			costs[i], called[i] = stripCost(g, g.Strip(i)), stays && j.Called[stage].Has(g.Strip(i))
 		}
 	}
 	p := Stage{TileRows: min(j.rows(stage, tilesize.Rows(s)), g.Result().Height), Runs: make([][]kernels.Rows, j.Ranks*j.Threads)}

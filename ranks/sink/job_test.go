@@ -136,7 +136,7 @@ func (j *job) start(host byte) *process {
 	p := &process{job: j, id: j.started, host: host}
 	j.started++
 	p.Config = Config{
-		Output: j.out, File: p.file(), Threads: j.threads, SequentialInput: j.inTurn, SpillBytes: 1 << 20, ChunkRowBytes: 1 << 20,
+		Output: j.out, File: p.file(), Threads: j.threads, InTurn: j.inTurn, SpillBytes: 1 << 20, ChunkRowBytes: 1 << 20,
 		Room: func() int64 { return 1 << 40 }, ScratchRoom: func() int64 { return 1 << 40 },
 		Notify: func(notices []string) { j.notices = notices },
 		CutOff: new(group.CutOff), Meter: new(meter.Meter),

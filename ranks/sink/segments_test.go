@@ -33,7 +33,7 @@ func TestWhenSegmentsAreWrittenInOrder(t *testing.T) {
 		"bucket":                  {file: File{Path: "s3://bucket/draft"}, ranks: 1},
 		"private upload":          {file: File{Path: "s3://bucket/draft", Private: true}, ranks: 1, want: true},
 	} {
-		config := Config{Output: imageIn(cmp.Or(c.format, "segments")), File: c.file, SequentialInput: c.sequential}
+		config := Config{Output: imageIn(cmp.Or(c.format, "segments")), File: c.file, InTurn: c.sequential}
 		config.Room = func() int64 { return c.room }
 		if got := Demands(config, c.ranks, c.spread); got.Sequential != c.want || got.Segment != segmentRows {
 			t.Errorf("%s: %+v", name, got)

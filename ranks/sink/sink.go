@@ -51,8 +51,8 @@ type Config struct {
 	// FromCode means that the last stage runs user code, whose results are always worth a checkpoint.
 	FromCode bool
 	RunsCode bool // in any stage
-	// SequentialInput means that tiles are dealt in turn, so no rank has a long run of them.
-	SequentialInput bool
+	// InTurn means that tiles are dealt in turn, so no rank has a long run of them.
+	InTurn bool
 	// Occupied, unless nil, says that all other pixels of an image are Blank.
 	Occupied kernels.Sparse
 	Blank    []byte
@@ -98,7 +98,7 @@ func New(c Config) Sink {
 }
 
 // Demands returns what Open would report in a job that has not begun, except for the writers. spread means several
-// hosts. It needs only Output, File, Room, SequentialInput, Occupied and Blank.
+// hosts. It needs only Output, File, Room, InTurn, Occupied and Blank.
 func Demands(c Config, ranks int, spread bool) plan.Output {
 	m := newMember(c)
 	o := m.demands(m.worksApart(ranks, spread))
@@ -142,7 +142,7 @@ func (m *member) hasParts() bool {
 // the rows above its own, or for a head that joins them all.
 func (m *member) worksApart(ranks int, spread bool) bool {
 	if spread {
-		return !m.SequentialInput
+		return !m.InTurn
 	}
 	// Pieces lie in the draft, the ledger and scratch files, and may not compress. A stream needs only the draft.
 	need := 3 * int64(m.Output.Height) * int64(m.Output.Width) * int64(m.Output.PixelBytes())

@@ -94,7 +94,7 @@ func (objectSite) record(kernels.Rows, [][]byte) error { return nil }
 
 func (o objectSite) join(offer) bool {
 	s := o.sink
-	if s.SequentialInput || s.file == nil && s.CutOff.Known() {
+	if s.InTurn || s.file == nil && s.CutOff.Known() {
 		return false // no rank would have a whole part, or the store is out of reach
 	}
 	err := s.open()

@@ -20,7 +20,7 @@ type Request struct {
 	Limits
 	// Parallel says that several threads will each read a part, so a file with entry points should be entered there.
 	Parallel bool `json:"apart,omitempty"`
-	// KeepsStages limits Parallel to files that then get the same stages around user code, so that checkpoints suit any ranks.
+	// KeepsStages limits Parallel to files that then record the same stages around user code, so that checkpoints suit any ranks.
 	KeepsStages bool `json:"-"`
 	// Chunks is Info.Chunks of an earlier opening, which saves the requests for finding that out.
 	Chunks zarr.Found `json:"-"`

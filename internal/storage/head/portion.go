@@ -27,7 +27,8 @@ func (p *Portion) Time(n int) (done func()) {
 			p.quickest = took
 		}
 		if limit := max(portionTime, 4*p.quickest); took > limit || n >= p.Bytes() {
-			p.bytes = int(min(float64(n)*limit.Seconds()/max(took, 1).Seconds(), float64(mostGrowth*p.Bytes()), mostPortion))
+			fitting := float64(max(n, p.Bytes()/2)) * limit.Seconds() / max(took, 1).Seconds()
+			p.bytes = int(min(fitting, float64(mostGrowth*p.Bytes()), mostPortion))
 		}
 	}
 }

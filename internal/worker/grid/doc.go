@@ -20,7 +20,8 @@
 // Batches and their results depend on the op alone, never on ranks, plans or memory.
 //
 // No batch is computed whose result some rank has, or is computing, or has in its ledger. Only a call
-// that stalls is copied to another rank, and the first result counts.
+// that stalls is copied to another rank, and the first result counts. A result that would take longer
+// on a slow link than its call is computed again, too.
 //
 // Memory does not depend on the width of the image, apart from single rows. What exceeds the budget waits in a
 // scratch file.

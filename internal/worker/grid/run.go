@@ -166,13 +166,13 @@ func (r *Run) complete(s *strip) bool {
 	return true
 }
 
-// take returns the next task. ok is false if all have been taken.
-func (r *Run) take(ctx context.Context) (t task, ok bool, err error) {
+// take returns the next task, as soon as may allows it. ok is false if all have been taken.
+func (r *Run) take(ctx context.Context, may func() bool) (t task, ok bool, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.hungry++
 	r.signal() // for mayLoad
-	err = r.wait(ctx, func() bool { return len(r.waiting) > 0 || len(r.unread) == 0 })
+	err = r.wait(ctx, func() bool { return len(r.waiting) > 0 && may() || len(r.waiting)+len(r.unread) == 0 })
 	r.hungry--
 	if err != nil || len(r.waiting) == 0 {
 		return t, false, err
@@ -187,7 +187,7 @@ func (r *Run) Work(ctx context.Context) error {
 		return err
 	}
 	for {
-		t, ok, err := r.take(ctx)
+		t, ok, err := r.take(ctx, func() bool { return true })
 		if !ok {
 			return err
 		}
@@ -197,10 +197,10 @@ func (r *Run) Work(ctx context.Context) error {
 	}
 }
 
-// Lend calls send with the next batch and its samples, whose result the caller must Put. ok is false if all batches
-// have been taken.
-func (r *Run) Lend(ctx context.Context, send func(batch int, samples []byte) error) (batch int, ok bool, err error) {
-	t, ok, err := r.take(ctx)
+// Lend calls send with the next batch and its samples, whose result the caller must Put. It waits
+// while may is false, and asks again after each call. ok is false if all batches have been taken.
+func (r *Run) Lend(ctx context.Context, may func() bool, send func(batch int, samples []byte) error) (batch int, ok bool, err error) {
+	t, ok, err := r.take(ctx, may)
 	if !ok {
 		return 0, false, err
 	}

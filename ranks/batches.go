@@ -45,8 +45,8 @@ func (r *Rank) planBatches(ctx context.Context, resumed bool) error {
 			continue
 		}
 		wanted := unionOf(p.needs)
-		if r.plan.Stages[stage].KeepsCalls && !r.part.Image.Stages[stage].Grid().GivesBlocks() {
-			wanted = p.needs[r.world.Rank()] // a call takes less time than its result on the link
+		if r.plan.Stages[stage].RepeatsCalls {
+			wanted = p.needs[r.world.Rank()]
 		}
 		kept := g.Keep(wanted, !r.world.IsLeaving())
 		p.onlyInLedger = r.batchLedger(stage).Offer(wanted.Without(kept))

@@ -94,6 +94,8 @@ func parseJob(t *testing.T, settings string) plan.Job {
 		case name == "called":
 			_, err = fmt.Sscanf(value, "%d-%d", &n[0], &n[1])
 			j.Called = []rowset.Set{{{Lo: n[0], Hi: n[1]}}}
+		case name == "writers":
+			err = json.Unmarshal([]byte("["+value+"]"), &j.Output.Writers)
 		case name == "link":
 			j.Link, err = strconv.ParseFloat(value, 64)
 		case name == "turns":

@@ -75,8 +75,10 @@ func (j Job) nextStage(p Plan, i int) Stage {
 		same.TileRows, same.Balanced = j.rows(i, tilesize.Rows(s)), balanced
 		return same
 	}
-	// The samples of a borrowed call, and its result, must cross the link sooner than its member would compute it.
-	keepsCalls := j.Link > 0 && 2*float64(s.In.RowBytes())*slices.Max(j.rankWeights()) > j.Link
+	keepsCalls, repeatsCalls := j.sparesLink(s)
+	if repeatsCalls && last && slices.Contains(j.Output.Writers, false) { // results would travel to the head
+		j.Called = nil
+	}
 	if j.staysOnRanks(i) && (j.Link > 0 || j.Spread && j.Stages[i-1].Grid() != nil) && len(rowset.Union(p.Stages[i-1].Runs...)) > 0 {
 		j.Weights, j.MostRows = p.Stages[i-1].sizes(j.Threads), slices.Clone(j.MostRows)
 		j.MostRows[i] = min(j.MostRows[i], p.Stages[i-1].TileRows) // higher tiles would move the borders
@@ -90,7 +92,7 @@ func (j Job) nextStage(p Plan, i int) Stage {
 	}
 	if g := s.Grid(); g != nil {
 		stage.ChunkRows = max(stage.ChunkRows, g.Strip(0).Len()/3) // a new plan repeats no call
-		stage.KeepsCalls = keepsCalls
+		stage.KeepsCalls, stage.RepeatsCalls = keepsCalls, repeatsCalls
 	}
 	if inChunks {
 		stage.ChunkRows = max(stage.ChunkRows, j.Output.ChunkHeight)

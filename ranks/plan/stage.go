@@ -28,8 +28,10 @@ type Stage struct {
 	ChunkRows int `json:"chunk_rows"`
 	// OwnHalos means that members decode the chunk rows of their halos themselves, since links are slow.
 	OwnHalos bool `json:"own_halos"`
-	// KeepsCalls means that no rank borrows calls of user code or gets their results, for the same reason.
+	// KeepsCalls means that no rank borrows calls of user code, for the same reason.
 	KeepsCalls bool `json:"keeps_calls"`
+	// RepeatsCalls means that a rank does not get results from others either, but makes those calls again.
+	RepeatsCalls bool `json:"repeats_calls"`
 	// InTurn means that tiles or chunk rows are dealt to the threads in turn.
 	InTurn bool `json:"in_turn"`
 

@@ -16,11 +16,9 @@ import (
 func gridPlan(stage int, s kernels.Stage, j Job, need rowset.Set, former [][]kernels.Rows) Stage {
 	g := s.Grid()
 	costs, called := make([]int, g.Strips()), make([]bool, g.Strips())
-	toHead := stage == len(j.Stages)-1 && j.Link > 0 && slices.Contains(j.Output.Writers, false)
-	stays := j.Called != nil && !toHead // such results must travel in any case
 	for i := range costs {
 		if len(need.Within(g.Strip(i))) > 0 {
-			costs[i], called[i] = stripCost(g, g.Strip(i)), stays && j.Called[stage].Has(g.Strip(i))
+			costs[i], called[i] = stripCost(g, g.Strip(i)), j.Called != nil && j.Called[stage].Has(g.Strip(i))
 		}
 	}
 	p := Stage{TileRows: min(j.rows(stage, tilesize.Rows(s)), g.Result().Height), Runs: make([][]kernels.Rows, j.Ranks*j.Threads)}
@@ -33,6 +31,17 @@ func gridPlan(stage int, s kernels.Stage, j Job, need rowset.Set, former [][]ker
 		}
 	}
 	return p
+}
+
+// sparesLink reports whether calls take less time than their samples and results would on the link,
+// and whether the results of a strip would also take over a second.
+func (j Job) sparesLink(s kernels.Stage) (keepsCalls, repeatsCalls bool) {
+	const leastBytes = 1 << 20 // fewer say nothing about a link
+	g := s.Grid()
+	if g == nil || j.Link == 0 || 2*float64(s.In.RowBytes())*slices.Max(j.rankWeights()) <= j.Link {
+		return false, false
+	}
+	return true, !g.GivesBlocks() && float64(g.Strip(0).Len())*float64(s.Out.RowBytes()) > max(j.Link, leastBytes)
 }
 
 // formerOwners returns the rank that had each strip in the previous plan, or -1.

@@ -16,7 +16,7 @@ import (
 )
 
 // Release is the version number, according to semver.org.
-const Release = "0.5.0"
+const Release = "0.6.0"
 
 // Target is the system and processor of this program. The names of builds for others end in theirs.
 const Target = runtime.GOOS + "-" + runtime.GOARCH

@@ -63,6 +63,10 @@ const scene = `<VRTDataset rasterXSize="75" rasterYSize="203"><SRS>EPSG:32633</S
 <VRTRasterBand dataType="UInt16" band="1"><NoDataValue>0</NoDataValue><SimpleSource>
 <SourceFilename relativeToVRT="1">../../kept/deep.tif</SourceFilename><SourceBand>1</SourceBand></SimpleSource></VRTRasterBand></VRTDataset>`
 
+const mercator = `<VRTDataset rasterXSize="120" rasterYSize="200"><SRS>EPSG:3857</SRS><GeoTransform>1000000,10,0,6000000,0,-10</GeoTransform>
+<VRTRasterBand dataType="Byte" band="1"><SimpleSource>
+<SourceFilename relativeToVRT="1">../kept/filters.png</SourceFilename></SimpleSource></VRTRasterBand></VRTDataset>`
+
 const fields = `{"type": "FeatureCollection", "features": [
 {"type": "Feature", "properties": {"parcel": 0}, "geometry": {"type": "Polygon", "coordinates": [[[5, 5], [60, 9], [40, 40], [5, 5]]]}},
 {"type": "Feature", "properties": {"parcel": 1}, "geometry": {"type": "Polygon", "coordinates": [[[9, 30], [70, 30], [70, 50], [9, 48], [9, 30]]]}}]}`
@@ -85,6 +89,7 @@ func (w workspace) writeInputs() {
 	w.writeZarr("in/two.zarr", 2, 3, 50, 70)
 	w.writeZarr("in/volume.zarr", 1, 40, 20, 30)
 
+	w.Write("in/mercator.vrt", []byte(mercator))
 	w.Write("in/fields.geojson", []byte(fields))
 	w.Write("in/cells.py", []byte(`def f(block): return (block // 5000).astype("u4") * (block > 40000)`))
 	w.Write("in/sums.py", []byte(`def f(block): return {"sum": int(block.sum())}`))

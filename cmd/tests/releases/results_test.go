@@ -2,6 +2,7 @@ package releases
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/csv"
 	"fmt"
 	"io/fs"
@@ -38,13 +39,16 @@ func asArray(image string) string {
 	return "run --no-history --depth keep --page all --format npy " + image + " -"
 }
 
+// tilesOf has the patterns of the images in outputs that have folders within folders.
+var tilesOf = map[string]string{"map": "/*/*/*.png", "iiif": "/*/*/0/default.jpg"}
+
 // result returns the facts of an output and of its table, as today's program reads them. They leave
 // out layout and metadata, which a release may change.
 func (w workspace) result(folder, output string) facts {
 	w.program = harness.Built(w.T)
 	pattern := output + "*"
 	if path.Ext(output) == "" {
-		pattern = output + "/[^.]*"
+		pattern = output + cmp.Or(tilesOf[output], "/[^.]*")
 	}
 	names, err := fs.Glob(os.DirFS(w.Path(folder)), pattern)
 	w.Check(err)

@@ -103,7 +103,7 @@ var samples = []sample{
 	{9, "parcels", "convert --nodata 0 --format tif --patches in/fields.geojson:parcel in/dates/1.npy OUT/", atTheEnd},
 	{9, "entered.ppm", "convert --tile-rows 4 kept/sketch.jpg OUT blur:size=5", midway},
 
-	{10, "map", "convert --tile-rows 4 --format xyz --zoom 14-15 in/mercator.vrt OUT/ blur:size=5", late},
+	{10, "map", "convert --tile-rows 32 --format xyz --zoom 15-16 in/mercator.vrt OUT/ blur:size=5", midway},
 	{10, "iiif", "convert --tile-rows 4 --format iiif --block 32 in/a.ppm OUT/ crop:width=40", midway},
 	{10, "far.ome.zarr", "convert in/volume.zarr OUT threshold:value=45000 distance:over=volume", atTheEnd},
 	{10, "called.ppm", "convert --tile-rows 4 kept/sketch.jpg OUT python:file=@in/twice.py,block=16,halo=4,zoom=2", early},

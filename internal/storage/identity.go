@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"context"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/binary"
@@ -35,9 +36,15 @@ func Identify(f File, key []byte) (Identity, error) {
 		id.Sample = sum[:]
 		return id, nil
 	}
+	f.Context = context.WithValue(f.Context, sampleKey{}, true)
 	id.Sample, err = sample(f, info.Size, key)
 	return id, err
 }
+
+type sampleKey struct{}
+
+// IsSample reports whether a read is one of Identify, which gives no reason to read the bytes around it.
+func IsSample(ctx context.Context) bool { return ctx.Value(sampleKey{}) != nil }
 
 func sample(f io.ReaderAt, size int64, key []byte) ([]byte, error) {
 	mac := hmac.New(sha256.New, key)

@@ -1,6 +1,12 @@
 package local
 
-import "testing"
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"halorun/internal/storage"
+)
 
 func TestOnlyScatteredReadsRequestTheirStretch(t *testing.T) {
 	const row, tile, first = 768, 256 * 768, 8 * stretchBytes
@@ -26,5 +32,23 @@ func TestOnlyScatteredReadsRequestTheirStretch(t *testing.T) {
 		if got != c.want {
 			t.Errorf("%s: %d stretches are requested, want %d", name, got, c.want)
 		}
+	}
+}
+
+func TestIdentifyRequestsNoStretch(t *testing.T) {
+	file, err := os.Create(filepath.Join(t.TempDir(), "image"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := Of(file)
+	defer f.Close()
+	if err := file.Truncate(8 * stretchBytes); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := storage.Identify(storage.File{Context: t.Context(), Object: f}, nil); err != nil {
+		t.Fatal(err)
+	}
+	if len(f.read.ends) > 0 {
+		t.Errorf("the samples count as reads of the stretches %v", f.read.ends)
 	}
 }

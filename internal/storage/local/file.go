@@ -65,7 +65,7 @@ func VersionOf(st fs.FileInfo) storage.Version {
 
 // ReadAt implements storage.Object.
 func (f *File) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (int, error) {
-	if f.read.isScattered(at, rowbuf.Length(bufs)) {
+	if !storage.IsSample(ctx) && f.read.isScattered(at, rowbuf.Length(bufs)) {
 		requestStretch(f.file, at)
 	}
 	n, err := f.transfer(ctx, at, bufs, f.file.ReadAt, platform.ReadVectors)

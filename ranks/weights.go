@@ -16,14 +16,14 @@ import (
 
 // These are rough costs in nanoseconds.
 const (
-	workCost     = 1.0 / 256 // of a unit of Image.Work
-	decodingCost = 0.6       // of a byte in a chunk
-	searchCost   = 0.45      // of a byte of pixels, in the search for entry points
-	streamCost   = 1.2       // of a byte from the only decoder
-	encodingCost = 0.8       // of a byte
-	sendingCost  = 3         // of a byte, with encryption
-	gigabitCost  = 8         // of a byte on such a link
-	signingCost  = 12e3      // of a file
+	workCost     = 1.0 / 32 // of a unit of Image.Work
+	decodingCost = 0.6      // of a byte in a chunk
+	searchCost   = 0.45     // of a byte of pixels, in the search for entry points
+	streamCost   = 1.2      // of a byte from the only decoder
+	encodingCost = 0.8      // of a byte
+	sendingCost  = 3        // of a byte, with encryption
+	gigabitCost  = 8        // of a byte on such a link
+	signingCost  = 12e3     // of a file
 
 	compression   = 16 // the assumed ratio of a compressed OUTPUT
 	unknownFactor = 16 // by which user code is assumed to raise the cost of computing

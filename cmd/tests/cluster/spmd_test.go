@@ -111,17 +111,24 @@ func TestFilterWithOtherKernels(t *testing.T) {
 		return result
 	}
 	convert(filepath.Join(harness.Root, "testdata/coffee.png"), "in.png", "resize:90")
+	build := func(matrix, shift string) string {
+		changed := strings.Replace(string(source), "world, kernel, 8)", "world, mat.NewDense("+matrix+"), "+shift+")", 1)
+		if err := os.WriteFile(dir+"/main.go", []byte(changed), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return buildProgram(t, t.TempDir(), dir+"/main.go")
+	}
 
+	out, err := exec.CommandContext(t.Context(), build("1, 3, []float64{1, -2, 1}", "8"), dir+"/in.png", dir+"/out.png").CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "would darken") {
+		t.Errorf("with the shift of the blur: %v: %s", err, out)
+	}
 	for conv, matrix := range map[string]string{
 		"0 1 0;1 -4 1;0 1 0": "3, 3, []float64{0, 1, 0, 1, -4, 1, 0, 1, 0}",
 		"-1 0 2":             "1, 3, []float64{-1, 0, 2}",
 		"3;0;0;-1;0;0;-1":    "7, 1, []float64{3, 0, 0, -1, 0, 0, -1}",
 	} {
-		changed := strings.Replace(string(source), "world, kernel, 8)", "world, mat.NewDense("+matrix+"), 0)", 1)
-		if err := os.WriteFile(dir+"/main.go", []byte(changed), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		run(buildProgram(t, t.TempDir(), dir+"/main.go"), "-n", "3", "in.png", "out.png")
+		run(build(matrix, "0"), "-n", "3", "in.png", "out.png")
 		if !bytes.Equal(convert("out.png", "got.pam"), convert("in.png", "want.pam", "conv:kernel="+conv)) {
 			t.Errorf("%s: the pixels differ from those of conv", conv)
 		}

@@ -30,6 +30,7 @@ var passes = flag.Int("passes", 1, "apply the kernel `N` times")
 func main() {
 	binomial, kernel := mat.NewVecDense(5, []float64{1, 4, 6, 4, 1}), new(mat.Dense)
 	kernel.Outer(1, binomial, binomial)
+	// These weights add up to 2 to the power of 8. For weights that add up to 0 or 1, write 0.
 	spmd.Main(func(ctx context.Context, world *comm.World) error { return filter(ctx, world, kernel, 8) })
 }
 
@@ -37,6 +38,10 @@ func main() {
 // Alpha stays as it is. After a loss, spmd.Main calls filter again on all ranks.
 func filter(ctx context.Context, world *comm.World, kernel mat.Matrix, shift uint) (err error) {
 	rank, ranks := world.Rank(), world.Size()
+	height, width := kernel.Dims()
+	if int(mat.Max(kernel))*height*width < 1<<shift {
+		return fmt.Errorf("dividing by 2 to the power of %d would darken the image; lower that number in main", shift)
+	}
 
 	// Only rank 0 has the files and the whole image.
 	whole := new(image.NRGBA)

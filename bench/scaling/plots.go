@@ -25,7 +25,7 @@ func (s *Study) plots() []plot {
 	all := []plot{
 		{names[0], s.speedupCaption(), s.speedupPlot("Speed-up", measured)},
 		{names[1], s.efficiencyCaption(), s.efficiencyPlot(measured)},
-		{names[2], "The table above, in the run closest to the median. Phases overlap, so their sum may exceed the wall time.", s.phasesPlot()},
+		{names[2], "The table above, in the run closest to the median; the start includes the launcher and logins. Phases overlap, so their sum may exceed the wall time.", s.phasesPlot()},
 		{names[3], "The table of lost time: seconds of the mean rank, in the run closest to the median. Diamonds show the wall times of all runs.", s.timePlot()},
 	}
 	if s.Model != nil {
@@ -191,7 +191,7 @@ func (s *Study) phasesPlot() *plots.Plot {
 	}
 	return s.stackedPlot("Phases", "time of a thread (s)", styles, func(p Point) []float64 {
 		t := p.Steps
-		return []float64{t.Start, t.Scatter + t.Read, t.Halo, t.Compute, t.Checkpoint, t.Gather + t.Write}
+		return []float64{p.Lost.Start, t.Scatter + t.Read, t.Halo, t.Compute, t.Checkpoint, t.Gather + t.Write}
 	})
 }
 

@@ -40,6 +40,8 @@ func help(c *cli.Context, words []string) error {
 		if near != nil && len(words) == 1 {
 			texts = append(texts, "Similar names: "+strings.Join(near, ", ")+"\n")
 		}
+	} else {
+		texts = append(texts, inManual(name)...)
 	}
 	_, err := io.WriteString(c.App.Writer, strings.Join(texts, "\n"))
 	return err

@@ -175,6 +175,15 @@ func TestSearchBeginsWithWholeWords(t *testing.T) {
 	}
 }
 
+func TestHelpOnAFlagShowsTheTermOfThatName(t *testing.T) {
+	for line, want := range map[string]bool{"help rank": true, "help --rank": false} {
+		got, _ := answer(line)
+		if !strings.Contains(got, "--rank") || strings.Contains(got, "The term 'rank'") != want {
+			t.Errorf("%s:\n%s", line, got)
+		}
+	}
+}
+
 // The habits of other programs get one line that says what to type.
 func TestHabits(t *testing.T) {
 	for line, facts := range map[string]string{

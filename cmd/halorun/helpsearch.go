@@ -20,10 +20,10 @@ const mostFound = 6
 // fillers are words that say nothing about a task.
 var fillers = strings.Fields("a an and do for from halorun how i image images in into it make my of on or the to with")
 
-// hit is an answer to a search. whole counts the words of the query that it has as they were typed.
+// hit is an answer to a search. It has a point for each whole word of the query, and one more if it has no other words.
 type hit struct {
-	text  string
-	whole int
+	text   string
+	points int
 }
 
 // search returns the translation of a query, and the tasks, operations, flags, commands and parts of the manual
@@ -71,18 +71,32 @@ func search(app *cli.App, query string) string {
 		offer(path+" "+c.Usage, func(s *cmdline.Screen) { s.Wrapped("", "Command 'halorun "+path+"': "+c.Usage) })
 	}
 	for _, e := range rulebook.Index() {
-		offer(e.Words, func(s *cmdline.Screen) {
-			s.Wrapped("", e.Text)
-			s.Linef("  %s", e.Page)
-		})
+		offer(e.Words, func(s *cmdline.Screen) { writeEntry(s, e) })
 	}
 
-	slices.SortStableFunc(found, func(a, b hit) int { return b.whole - a.whole })
+	slices.SortStableFunc(found, func(a, b hit) int { return b.points - a.points })
 	answers := translate(query)
 	for _, h := range found[:min(len(found), mostFound)] {
 		answers = append(answers, h.text)
 	}
 	return strings.Join(answers, "\n")
+}
+
+func writeEntry(s *cmdline.Screen, e rulebook.Entry) {
+	s.Wrapped("", e.Text)
+	s.Linef("  %s", e.Page)
+}
+
+// inManual returns the terms and headings that have this name.
+func inManual(name string) (texts []string) {
+	for _, e := range rulebook.Index() {
+		if strings.EqualFold(e.Words, name) {
+			var s cmdline.Screen
+			writeEntry(&s, e)
+			texts = append(texts, s.String())
+		}
+	}
+	return texts
 }
 
 // translate returns what Halorun has for a query that is a word of another program, perhaps with a
@@ -131,7 +145,7 @@ func wordsOf(text string) []string {
 func matches(words, text []string) (n, whole int) {
 	const stem = 4 // letters; shorter words begin too many others
 	for _, w := range words {
-		isWhole := func(t string) bool { return t == w || min(w, t)+"s" == max(w, t) }
+		isWhole := func(t string) bool { return t == w || t == w+"s" || t+"s" == w }
 		sharesStem := func(t string) bool {
 			short, long := min(w, t), max(w, t)
 			return len(short) >= stem && strings.HasPrefix(long, short) && len(long)-len(short) <= len("ation")

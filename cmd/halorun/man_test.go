@@ -300,7 +300,7 @@ func TestIndexOfManual(t *testing.T) {
 	upper, _ := filepath.Glob("../../docs/*.md")
 	lower, _ := filepath.Glob("../../docs/*/*.md")
 	for _, path := range append(upper, lower...) {
-		if regexp.MustCompile(`reference|contributing|benchmarks`).MatchString(path) {
+		if regexp.MustCompile(`/(reference|contributing|benchmarks)\b`).MatchString(path) {
 			continue
 		}
 		for _, m := range heading.FindAllStringSubmatch(read(path), -1) {

@@ -312,6 +312,10 @@ func TestResumeAcrossVersions(t *testing.T) {
 		old.With, now.job.With = []jobs.Partner{{Links: jobs.Links{Sum: "root", Files: 1}}}, []jobs.Partner{{Links: recordOf(set)}}
 		now.partners = links.Partners{{Files: set}}
 	}
+	stackedPartner := func(old *jobs.Job, now *jobRecord, set *links.Set) {
+		old.With, now.job.With = []jobs.Partner{{Links: recordOf(set), Sample: []byte("x")}}, []jobs.Partner{{Links: recordOf(set)}}
+		now.partners = links.Partners{{Files: &links.Set{List: []byte("list")}}}
+	}
 	onlyRoot := func(_ *jobs.Job, now *jobRecord, _ *links.Set) { now.partners[0].RootSum = "root" }
 	worldFile := func(_ *jobs.Job, now *jobRecord, _ *links.Set) { now.partners[0].HasWorldFile = true }
 
@@ -334,6 +338,8 @@ func TestResumeAcrossVersions(t *testing.T) {
 		"other files":                     {[]change{reader, otherFiles}, false},
 		"more files of a partner":         {[]change{reader, smallerPartner}, true},
 		"the root of a partner":           {[]change{smallerPartner, onlyRoot}, true},
+		"the root of a stacked partner":   {[]change{stackedPartner}, true},
+		"that root, in one version":       {[]change{stackedPartner, sameVersion}, false},
 		"another partner":                 {[]change{smallerPartner}, false},
 		"a partner that was changed":      {[]change{smallerPartner, onlyRoot, touched}, false},
 		"a partner with a world file":     {[]change{smallerPartner, onlyRoot, worldFile}, false},

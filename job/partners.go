@@ -132,6 +132,9 @@ func (rec *jobRecord) checkPartners(ctx context.Context, old *jobs.Job) error {
 		if hadFewer && max(p.Files.ModTime, p.Files.ChangeTime) < old.Begun.UnixNano() {
 			old.With[i].Links, old.With[i].Full = rec.job.With[i].Links, rec.job.With[i].Full
 		}
+		if p.Files.List != nil && old.Version != rec.job.Version { // as for a stack of files in resumeEarlier
+			old.With[i].Sample = rec.job.With[i].Sample
+		}
 
 		var err error
 		switch was, is := old.With[i], rec.job.With[i]; {

@@ -247,6 +247,10 @@ func (r *Record) Counts(ctx context.Context, e *Entry, outputs *Outputs) bool {
 	if e.Tag != "" {
 		return true
 	}
+	// The root of a group differs between builds. Its pattern, its files and the job's settings decide it.
+	if e.Links != nil && e.Links.List != nil {
+		return bytes.HasSuffix(r.Sample, e.withLinks(nil))
+	}
 	f, err := e.Open(ctx)
 	if err != nil {
 		return false

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"halorun/internal/platform"
+	"halorun/internal/raster/links"
 	"halorun/internal/storage/local"
 	"halorun/ranks/checkpoint/journal"
 	"halorun/ranks/folder"
@@ -89,6 +90,17 @@ func checkOutputAfterABoot(t *testing.T, name, format, file string) {
 		must(os.Truncate(path, size))
 		if got := all.Of(e).Counts(t.Context(), e, folder.NewOutputs(t.Context(), e.Store, out)); got != c.missing {
 			t.Errorf("%s: half of an output counts: %t", c.boot, got)
+		}
+	}
+}
+
+// Another build may write other bytes for the root of a group. Only other files make its result outdated.
+func TestGroupOfAnotherBuildCounts(t *testing.T) {
+	r := folder.Record{In: "/in/a_{z}.pgm", Sample: []byte("another root, files"), State: folder.Failed, Kind: folder.BadData}
+	for sum, want := range map[string]bool{"files": true, "other files": false} {
+		e := &folder.Entry{In: r.In, Links: &links.Set{List: []byte("root"), Sum: sum}}
+		if got := r.Counts(t.Context(), e, folder.NoOutputs()); got != want {
+			t.Errorf("with %s, the record counts: %t", sum, got)
 		}
 	}
 }

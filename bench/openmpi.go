@@ -61,7 +61,7 @@ func (m OpenMPI) Traffic(ctx context.Context, plan traffic.Plan) (name string, m
 		os.WriteFile(filepath.Join(dir, "hosts"), []byte(strings.Join(m.Hostfile, "\n")+"\n"), 0o666)); err != nil {
 		return "", nil, err
 	}
-	compile := strings.Fields("-std=gnu11 -O1 -o traffic traffic.c")
+	compile := strings.Fields("-std=gnu2x -O1 -o traffic traffic.c")
 	if _, err = run(append([]string{mpicc}, compile...)...); err != nil {
 		_, err = run(append(append([]string{"cc"}, compile...), "-DWITHOUT_HEADER", "-l:libmpi.so.40")...)
 	}

@@ -78,7 +78,7 @@ func TestBadFiles(t *testing.T) {
 		"IEND's sum":           {change(good, -1), "IEND"},
 		"no width":             {header(3, 0), "0×3"},
 		"too high":             {header(4, 0x80), "4×2147483651"},
-		"too large":            {header(0, 1), "16777220×3 25"},
+		"too large":            {header(0, 1), fmt.Sprint("16777220×3 ", len(data))},
 		"depth":                {header(8, 7), "7 0"},
 		"colour":               {header(9, 5), "8 5"},
 		"colour and depth":     {fileOf(kind{rgb, 4, false}.header(4, 3), "IDAT", data, "IEND", ""), "4 2"},

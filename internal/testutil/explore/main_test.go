@@ -61,7 +61,7 @@ const faultyTests = `package faulty
 
 func TestPrintedCommandRepeatsFailure(t *testing.T) {
 	t.Chdir(t.TempDir())
-	module := fstest.MapFS{"go.mod": {Data: []byte("module faulty\ngo 1.26")}, "a_test.go": {Data: []byte(faultyTests)}}
+	module := fstest.MapFS{"go.mod": {Data: []byte("module faulty\ngo 1.27")}, "a_test.go": {Data: []byte(faultyTests)}}
 	if err := os.CopyFS(".", module); err != nil {
 		t.Fatal(err)
 	}

@@ -43,7 +43,7 @@ type (
 const horizon = 12 * time.Hour
 
 // testedGo is the release of Go with which TestPendingTimer has passed.
-const testedGo = "go1.26"
+const testedGo = "go1.27"
 
 const unknown = "timers that cannot be inspected with this version of Go"
 

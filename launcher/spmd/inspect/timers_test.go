@@ -17,7 +17,7 @@ func TestMain(m *testing.M) {
 }
 
 func TestOtherReleasesOfGoAreNotRead(t *testing.T) {
-	for _, other := range []string{"go1.27.0", "go1.25.9", "devel go1.27-abcdef", ""} {
+	for _, other := range []string{"go1.28.0", "go1.26.8", "devel go1.28-abcdef", ""} {
 		if got := pendingTimer(other); got != unknown {
 			t.Errorf("%s: %q", other, got)
 		}

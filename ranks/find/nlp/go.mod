@@ -1,10 +1,10 @@
 module halorun/ranks/find/nlp
 
-go 1.26.4
+go 1.27.0
 
 require (
 	github.com/james-bowman/nlp v0.0.0-20210511120306-26d441fa0ded
-	gonum.org/v1/gonum v0.17.0
+	gonum.org/v1/gonum v0.18.0
 	halorun v0.0.0
 )
 

@@ -35,6 +35,9 @@ class Pickler(cloudpickle.CloudPickler):
         if isinstance(value, functools._lru_cache_wrapper) and getattr(value, "__module__", "") == "__main__":
             # Such a function would be pickled as a name in the notebook, which ranks lack.
             return (lambda f, how: functools.lru_cache(**how)(f)), (value.__wrapped__, value.cache_parameters())
+        if isinstance(value, types.CodeType):  # cloudpickle 3.1.3 drops the name of its file, which tracebacks need
+            make, fields = self.dispatch_table[types.CodeType](value)
+            return make, tuple(value.co_filename if field == "<dynamic-code>" else field for field in fields)
         if sys.version_info >= (3, 14):
             import annotationlib
 

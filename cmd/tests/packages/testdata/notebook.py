@@ -160,7 +160,7 @@ class Kernel:
                 watch("".join(output))
 
         reply = self.client.execute_interactive(code, output_hook=hook, timeout=300, stop_on_error=False)["content"]
-        assert reply.get("ename") == error, "\n".join(reply.get("traceback", output))
+        assert reply.get("ename") == error, "\n".join(reply.get("traceback", output)) or reply
         return "".join(output)
 
     def hold(self, code: str, then: Callable[[], None], error: str | None) -> None:

@@ -97,7 +97,7 @@ func openImage(name string) (*raster.Reader, error) {
 	if err != nil {
 		return nil, &raster.InputError{Name: name, Err: err}
 	}
-	r, err := raster.Open(f, name, raster.Options{Request: raster.Request{MaxPixels: maxSyntheticPixels, GreyOrRGB: true}})
+	r, err := raster.Open(f, name, raster.Options{MaxPixels: maxSyntheticPixels, GreyOrRGB: true})
 	if err != nil {
 		f.Close()
 		return nil, err

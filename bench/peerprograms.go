@@ -37,8 +37,8 @@ func (r *peersRun) programs(ctx context.Context) error {
 		args = append(args, "-n", strconv.Itoa(r.Ranks))
 	}
 	args = append(args, "--quiet", "--quality", strconv.Itoa(peerQuality), filepath.Join(r.dir, j.input), filepath.Join(r.dir, output("halorun")))
-	r.peers = []*peer{{PeerResult: PeerResult{Program: "Halorun", Version: r.Version, State: Measured},
-		plan: plan{commands: [][]string{append(args, ops...)}}, paths: []string{r.Halorun}, output: output("halorun"), cwd: here}}
+	r.peers = []*peer{{Program: "Halorun", Version: r.Version, State: Measured,
+		commands: [][]string{append(args, ops...)}, paths: []string{r.Halorun}, output: output("halorun"), cwd: here}}
 
 	r.vips(ctx, output)
 	gm := r.peer("GraphicsMagick", output("gm"))
@@ -53,7 +53,7 @@ func (r *peersRun) programs(ctx context.Context) error {
 }
 
 func (r *peersRun) peer(program, output string) *peer {
-	p := &peer{PeerResult: PeerResult{Program: program, State: Measured}, output: output, cwd: r.dir}
+	p := &peer{Program: program, State: Measured, output: output, cwd: r.dir}
 	r.peers = append(r.peers, p)
 	return p
 }

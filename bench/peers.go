@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"halorun/internal/metadata"
 	"halorun/internal/platform"
 	"halorun/internal/raster"
 	"halorun/internal/storage/local"
@@ -213,7 +212,7 @@ func (r *peersRun) make(ctx context.Context, chain kernels.Chain, size Size) err
 	}
 	defer f.Close()
 	o := raster.Output{
-		Image:  metadata.Image{Width: size.Width, Height: size.Height, Channels: 3},
+		Width: size.Width, Height: size.Height, Channels: 3,
 		Format: r.job.format, Quality: peerQuality,
 	}
 	if err := o.Check(); err != nil {

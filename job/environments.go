@@ -210,7 +210,7 @@ func (e *environments) restore(stored json.RawMessage) {
 		for _, host := range one.Hosts {
 			e.add(&interpreter{
 				id: fmt.Sprint("earlier ", i, " ", host), host: host, role: "before the job was resumed", earlier: true,
-				Environment: worker.Environment{Python: one.Python, Modules: one.Modules},
+				Python: one.Python, Modules: one.Modules,
 			})
 		}
 	}

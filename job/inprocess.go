@@ -68,7 +68,7 @@ func (r *run) runInProcess(ctx context.Context, img *image) error {
 		f.FD = fd
 	}
 	host, _ := os.Hostname()
-	result := &launcher.Result{Summary: roster.Summary{Epochs: 1}, Hosts: []launcher.HostResult{{Host: hostfiles.Host{Name: host}, Local: true}}}
+	result := &launcher.Result{Epochs: 1, Hosts: []launcher.HostResult{{Host: hostfiles.Host{Name: host}, Local: true}}}
 	defer func() { r.report.launched(result) }()
 	world, err := comm.Join(ctx, comm.Config{Size: 1})
 	if err != nil {

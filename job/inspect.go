@@ -61,7 +61,7 @@ type inspector struct {
 func (s *inspector) inspect(ctx context.Context) (*image, error) {
 	asked, err := s.withFormat()
 	img := &image{ranks: len(s.Launch.Placement)}
-	img.job = ranks.Job{Recipe: asked, Findings: recipe.Findings{Parent: s.Parent}, Resources: s.Resources, Options: s.Options}
+	img.job = ranks.Job{Recipe: asked, Parent: s.Parent, Resources: s.Resources, Options: s.Options}
 	if err != nil {
 		return img, err
 	}

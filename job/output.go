@@ -78,7 +78,7 @@ func (j *imageJob) openOutput(ctx context.Context) (*output, error) {
 		return nil, cmp.Or(context.Cause(ctx), outputError(j.Output, err))
 	}
 	target.pixels = pixelsOf(j.img.Output)
-	return &output{File: ranks.File{Name: j.Output, Path: target.Draft(), Store: j.Store, Private: o.Private}, target: target}, nil
+	return &output{Name: j.Output, Path: target.Draft(), Store: j.Store, Private: o.Private, target: target}, nil
 }
 
 func pixelsOf(o raster.Output) originals.Pixels {
@@ -121,7 +121,7 @@ func streamOutput(in *inheritedFiles, name string, to *os.File, stdout bool) (*o
 	if err != nil {
 		return nil, &sink.Error{Name: name, Err: err}
 	}
-	return &output{File: ranks.File{Name: name, FD: in.add(p.out)}, stdout: stdout, pump: p}, nil
+	return &output{Name: name, FD: in.add(p.out), stdout: stdout, pump: p}, nil
 }
 
 // temporary returns the files that ranks must remove if the launcher dies.

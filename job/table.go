@@ -93,7 +93,7 @@ func (j *imageJob) openTable(ctx context.Context) error {
 	} else if err != nil {
 		return cmp.Or(context.Cause(ctx), j.tableError(err))
 	}
-	t.output = output{File: ranks.File{Name: j.Table, Path: target.Draft()}, target: target}
+	t.output = output{Name: j.Table, Path: target.Draft(), target: target}
 	if t.scratch, err = scratch.In(j.Scratch)(); err != nil { // memory is enough for a small table
 		if t.scratch, _ = scratch.InMemory(); t.scratch == nil {
 			return &scratch.Error{Name: "in " + scratch.Folder(j.Scratch), What: "cannot create it", Err: files.WithoutPath(err)}

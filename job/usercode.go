@@ -8,7 +8,6 @@ import (
 	"halorun/internal/notice"
 	"halorun/internal/platform"
 	"halorun/internal/recipe"
-	"halorun/internal/worker"
 	"halorun/job/member"
 	"halorun/kernels"
 	"halorun/ranks/sink"
@@ -25,7 +24,7 @@ func (r *run) loadCode(ctx context.Context, chain kernels.Chain) error {
 	}
 
 	dir, _ := platform.Abs(".") // without one, the code starts where its rank does
-	r.code = &member.Code{Config: worker.Config{Python: r.Python, Files: files, Dir: dir}, Calls: chain.UserCode()}
+	r.code = &member.Code{Python: r.Python, Files: files, Dir: dir, Calls: chain.UserCode()}
 	for _, with := range r.Read.Partners() {
 		r.code.With = append(r.code.With, with.Name)
 	}

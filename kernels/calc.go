@@ -69,7 +69,7 @@ func newLastAsAlpha(bands int, hasAlpha bool) lastAsAlpha {
 		}
 	}
 	tooLarge := &watch{
-		limits: limits{least: 0, most: 1, last: true}, pixel: Pixel{Type: dtype.Float32, Alpha: hasAlpha},
+		least: 0, most: 1, last: true, pixel: Pixel{Type: dtype.Float32, Alpha: hasAlpha},
 		text: "calc: alpha beyond 0 to 1 saturated; divide a band of 8 bits by 255",
 	}
 	return lastAsAlpha{pointwise{

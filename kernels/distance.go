@@ -10,7 +10,6 @@ import (
 	"halorun/internal/notice"
 	"halorun/kernels/distance"
 	"halorun/kernels/dtype"
-	"halorun/kernels/label"
 )
 
 const distanceName = "distance"
@@ -144,9 +143,9 @@ func buildDistance(a Args, bands int) ([]Op, error) {
 
 	p := a.Pixel()
 	d := distancing{distance.Rule{
-		Samples: label.Samples{Type: p.Type, Bands: bands, Alpha: p.Alpha, Nodata: p.Nodata},
-		Metric:  distance.NewMetric(sides, most, givesLabel(a)),
-		Inside:  a.Text("to") == "background", Labels: givesLabel(a),
+		Type: p.Type, Bands: bands, Alpha: p.Alpha, Nodata: p.Nodata,
+		Metric: distance.NewMetric(sides, most, givesLabel(a)),
+		Inside: a.Text("to") == "background", Labels: givesLabel(a),
 	}}
 	return []Op{moved(func(in Shape) ([]Op, error) {
 		d := d

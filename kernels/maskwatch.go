@@ -27,7 +27,7 @@ func (c Call) maskWatch(p Pixel, next *watch) *watch {
 	}
 	// add adds a notice that holds if some sample supports it, and none refutes it.
 	add := func(n notice.Notice, supports, refutes func(v float64) bool) {
-		next = &watch{limits: limits{all: true}, text: string(n.Words()), next: next, weigh: func(row []byte, _ int) (e Evidence) {
+		next = &watch{all: true, text: string(n.Words()), next: next, weigh: func(row []byte, _ int) (e Evidence) {
 			for i := range len(row) / p.Type.Bytes() {
 				if v := p.Type.At(row, i); refutes(v) {
 					return refuted

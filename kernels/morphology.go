@@ -256,7 +256,7 @@ func (m morphologicalDifference) chain(steps []bool, in Shape) *extremesChain {
 	if len(steps) > 0 {
 		c.result = makeRows(Shape{in.Width, m.block(in), in.Channels})
 	}
-	c.inner = window{puller: puller{height: in.Height, fill: c.first}, stride: vec.Stride(in.RowBytes()), rowBytes: in.RowBytes()}
+	c.inner = window{height: in.Height, fill: c.first, stride: vec.Stride(in.RowBytes()), rowBytes: in.RowBytes()}
 	c.inner.packs = in.RowBytes() <= shortRow
 	return c
 }

@@ -103,7 +103,7 @@ const mayBeClassesKey = " may be classes"
 
 // classWatch returns the watch for a notice that holds if such a band consists of flat areas.
 func classWatch(text string, p Pixel, next *watch) *watch {
-	return &watch{limits: limits{all: true}, text: text, next: next, weigh: func(row []byte, _ int) Evidence { return classesIn(p, row) }}
+	return &watch{all: true, text: text, next: next, weigh: func(row []byte, _ int) Evidence { return classesIn(p, row) }}
 }
 
 // BeforeLevels returns a Reader that reports to w whether rows of one band look like classes, which the levels of a

@@ -36,7 +36,7 @@ func newPiece(s Stage, out Area) piece {
 		steps = steps[:len(steps)-1] // Compute keeps all rows
 	}
 	steps, in, have := narrowed(steps, s.In, out.Columns)
-	p := piece{Stage: Stage{Steps: steps, In: s.In, Out: s.Out}, out: out}
+	p := piece{Steps: steps, In: s.In, Out: s.Out, out: out}
 	p.In.Width, p.Out.Width = in.Len(), out.Columns.Len()
 	switch {
 	case p.Global() != nil: // it decides with all that it has

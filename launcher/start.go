@@ -227,7 +227,7 @@ func (l *launch) plan(ctx context.Context, name string) roster.Config {
 		}
 	}
 	if plan.Head < 0 {
-		plan.Head, plan.Hosts = len(plan.Hosts), append(plan.Hosts, roster.Host{Host: hostfiles.Host{Name: name}})
+		plan.Head, plan.Hosts = len(plan.Hosts), append(plan.Hosts, roster.Host{Name: name})
 	}
 	for _, i := range c.Placement {
 		plan.Placement = append(plan.Placement, ids[i])
@@ -243,8 +243,7 @@ func joinHostErrors(failed []error) error {
 	}
 	var others []string
 	for _, err := range failed[1:] {
-		var h *roster.HostError
-		if errors.As(err, &h) {
+		if h, ok := errors.AsType[*roster.HostError](err); ok {
 			others = append(others, h.Host)
 		}
 	}

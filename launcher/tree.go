@@ -8,7 +8,6 @@ import (
 
 	"halorun/hostfiles"
 	"halorun/launcher/process"
-	"halorun/launcher/roster"
 	"halorun/launcher/transport"
 	"halorun/launcher/transport/ssh"
 )
@@ -60,7 +59,7 @@ func (l *launch) connect(ctx context.Context, logins []*login, outcomes chan<- r
 		}
 
 		go func() {
-			out := reached{Reach: roster.Reach{Host: in.id, Entry: in.host}, login: in}
+			out := reached{Host: in.id, Entry: in.host, login: in}
 			if i == 0 {
 				out.agent, out.err = l.local(ctx, in.host)
 			} else {

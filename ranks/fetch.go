@@ -100,7 +100,7 @@ func (i *input) serveInput(ctx context.Context, c head.Conn, whole *raster.Reade
 
 // info describes INPUT as a file of the head.
 func (i *input) info() storage.Info {
-	return storage.Info{Name: i.job.Input.Path, Size: i.id.Size, Version: storage.Version{ModTime: i.id.ModTime}}
+	return storage.Info{Name: i.job.Input.Path, Size: i.id.Size, ModTime: i.id.ModTime}
 }
 
 // offered is the head's open INPUT, or its inflated content. Its reads keep the file's context, and

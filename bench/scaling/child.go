@@ -52,7 +52,7 @@ func (r *Runner) options(ranks int, in input) job.Request {
 	o := r.Options
 	o.Input, o.Launch = in.name, r.Launch(ranks)
 	if in.own {
-		o.Read = raster.Options{Request: raster.Request{MaxPixels: o.Read.MaxPixels}, MetaOptions: raster.MetaOptions{Strip: o.Read.Strip}}
+		o.Read = raster.Options{MaxPixels: o.Read.MaxPixels, Strip: o.Read.Strip}
 	}
 	return o
 }

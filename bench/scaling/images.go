@@ -12,7 +12,6 @@ import (
 	"halorun/bench"
 	"halorun/internal/files"
 	"halorun/internal/raster"
-	"halorun/internal/recipe"
 	"halorun/job"
 	"halorun/launcher"
 )
@@ -116,8 +115,8 @@ func (p *Plan) stack(ctx context.Context, w *workFolder, all []input) error {
 	one := w.file("one.pnm")
 	convert := func(in, out string, read raster.Options) error {
 		_, err := p.Jobs.Run(ctx, job.Request{
-			Input: in, Output: out, Recipe: recipe.Recipe{Ops: []string{same}, Read: read},
-			Launch: launcher.Setup{Size: 1}, InProcess: true, Hooks: job.Hooks{Suspend: p.Jobs.Options.Suspend},
+			Input: in, Output: out, Ops: []string{same}, Read: read,
+			Launch: launcher.Setup{Size: 1}, InProcess: true, Suspend: p.Jobs.Options.Suspend,
 			Store: p.Jobs.Options.Store,
 		})
 		return err

@@ -7,9 +7,7 @@ import (
 	"math"
 
 	"halorun/bench"
-	"halorun/internal/machine"
 	"halorun/internal/readable"
-	"halorun/internal/recipe"
 	"halorun/job"
 )
 
@@ -155,9 +153,9 @@ func (p *Plan) empty(ctx context.Context, w *workFolder) ([]Empty, error) {
 	}
 	jobs, o := p.Jobs, p.Jobs.Options
 	jobs.Options = job.Request{
-		Output: in, Recipe: recipe.Recipe{Ops: []string{"invert"}},
-		Store: o.Store, Network: o.Network, Resources: machine.Resources{Threads: o.Threads}, Checkpoint: o.Checkpoint,
-		Hooks: job.Hooks{Suspend: o.Suspend},
+		Output: in, Ops: []string{"invert"},
+		Store: o.Store, Network: o.Network, Threads: o.Threads, Checkpoint: o.Checkpoint,
+		Suspend: o.Suspend,
 	}
 	all := make([]Empty, len(p.Places))
 	walls := make([][]float64, len(all))

@@ -65,19 +65,19 @@ func (s *Study) curve(mostRanks int, of func(p Point, wall float64) float64, ahe
 // forecast.
 func (c curve) lines() []plots.Line {
 	lines := []plots.Line{{
-		Style: plots.Style{Name: "measured", Colour: plots.Blue, Width: 1.6, Marker: plots.Disc},
-		X:     c.ranks, Y: c.value, Low: c.low, High: c.high, Hollow: c.crowded,
+		Name: "measured", Colour: plots.Blue, Width: 1.6, Marker: plots.Disc,
+		X: c.ranks, Y: c.value, Low: c.low, High: c.high, Hollow: c.crowded,
 	}}
 	for _, crowded := range c.crowded {
 		if crowded {
-			lines = append(lines, plots.Line{Style: plots.Style{Name: "more ranks than cores", Colour: plots.Blue, Marker: plots.Disc}, Hollow: []bool{true}})
+			lines = append(lines, plots.Line{Name: "more ranks than cores", Colour: plots.Blue, Marker: plots.Disc, Hollow: []bool{true}})
 			break
 		}
 	}
 	if c.forecast != nil {
 		lines = append(lines, plots.Line{
-			Style: plots.Style{Name: "forecast", Colour: plots.Vermillion, Width: 1.4, Dashes: []float64{5, 3}},
-			X:     c.ahead, Y: c.forecast,
+			Name: "forecast", Colour: plots.Vermillion, Width: 1.4, Dashes: []float64{5, 3},
+			X: c.ahead, Y: c.forecast,
 		})
 	}
 	return lines
@@ -198,7 +198,7 @@ func (s *Study) phasesPlot() *plots.Plot {
 // stackedPlot has a bar of seconds for each number of ranks, and the wall times.
 func (s *Study) stackedPlot(title, label string, styles []plots.Style, parts func(Point) []float64) *plots.Plot {
 	f := &plots.Plot{Title: title, Parts: styles}
-	wall := plots.Line{Style: plots.Style{Name: "wall time", Colour: plots.Black, Marker: plots.Diamond}}
+	wall := plots.Line{Name: "wall time", Colour: plots.Black, Marker: plots.Diamond}
 	most := 0.0
 	f.X = plots.Axis{Label: "number of ranks", Lo: 0.4, Hi: float64(len(s.Points)) + 0.6}
 	for i, p := range s.Points {

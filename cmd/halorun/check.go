@@ -21,7 +21,6 @@ import (
 	"halorun/internal/platform"
 	"halorun/internal/readable"
 	"halorun/internal/version"
-	"halorun/internal/worker"
 	"halorun/job"
 	"halorun/job/member"
 	"halorun/launcher"
@@ -134,7 +133,7 @@ func checkHosts(c *cli.Context) error {
 // probeHosts starts a process on each host, which checks the host and its connections.
 func probeHosts(ctx context.Context, c *cli.Context, o hostOptions) (*check, error) {
 	config := launcher.Config{
-		Setup:     launcher.Setup{Hosts: o.hosts, Dir: c.String("wdir"), Executable: member.Program()},
+		Hosts: o.hosts, Dir: c.String("wdir"), Executable: member.Program(),
 		AgentArgs: []string{member.AgentName}, RankArgs: []string{member.ProbeName}, Version: version.Build(), Threads: 1, Job: job.NewID(),
 	}
 	config.SkipUnreachable = true
@@ -177,7 +176,7 @@ func codeToCheck(ctx context.Context, c *cli.Context, hosts launcher.Setup) (*se
 	}
 	o := job.Request{Python: pythonOf(c), PythonEnv: c.String("python-env"), Send: c.StringSlice("send")}
 	o.BasePython, o.Launch, o.Log = basePython(c), hosts, newCommandLog(false, false)
-	code := &member.Code{Config: worker.Config{Python: o.Python}}
+	code := &member.Code{Python: o.Python}
 	code.Dir, _ = platform.Abs(".") // without one, Python starts where its rank does
 
 	set, _, err := o.OpenPythonEnv(ctx) // a later job releases the head's own environment

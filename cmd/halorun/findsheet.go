@@ -70,5 +70,5 @@ func (f finder) reduceIndexed(path, name string) (*recipe.Reduced, error) {
 		return nil, &raster.InputError{Name: name, Err: err}
 	}
 	// The other flags describe QUERY alone.
-	return index.Reduce(f.c.Context, file, name, f.Samples.Fill(raster.Options{Request: raster.Request{MaxPixels: f.read.MaxPixels}}))
+	return index.Reduce(f.c.Context, file, name, f.Samples.Fill(raster.Options{MaxPixels: f.read.MaxPixels}))
 }

@@ -48,7 +48,7 @@ func parseGrow(c *cli.Context, o *runOptions) (fleetStarter, error) {
 	}
 	dir, _ := platform.Abs(".")
 	config := grow.Config{
-		Limits: grow.Limits{Min: least, Max: most, Idle: c.Duration("grow-idle")},
+		Min: least, Max: most, Idle: c.Duration("grow-idle"),
 		Script: grow.Script{Path: script, Dir: dir, Timeout: c.Duration("provider-timeout")},
 	}
 	o.grows = true

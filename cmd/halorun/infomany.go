@@ -134,7 +134,7 @@ func (m manyReader) describeAll(ctx context.Context, found []listing.Found, take
 			if free.Acquire(ctx, 1) != nil {
 				return
 			}
-			image := &listedImage{describedFile: describedFile{File: f.Name}, path: f.Path, done: make(chan error, 1)}
+			image := &listedImage{File: f.Name, path: f.Path, done: make(chan error, 1)}
 			go func() { image.done <- m.complete(ctx, image, func() { free.Release(1) }) }()
 			waiting <- image
 		}

@@ -45,12 +45,10 @@ func (o *runOptions) serve() (stop func(), err error) {
 	var metrics *monitor.Metrics
 	if o.metrics != "" {
 		if metrics, err = monitor.ServeMetrics(o.metrics, o.Board, o.Launch.Heartbeat); err != nil {
-			var op *net.OpError
-			if errors.As(err, &op) {
+			if op, ok := errors.AsType[*net.OpError](err); ok {
 				err = op.Err
 			}
-			var call *os.SyscallError
-			if errors.As(err, &call) {
+			if call, ok := errors.AsType[*os.SyscallError](err); ok {
 				err = call.Err
 			}
 			return nil, startError{fmt.Errorf("--metrics: listen on %s: %w", o.metrics, err)}

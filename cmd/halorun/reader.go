@@ -105,7 +105,7 @@ func needsWarpForWeb(c *cli.Context, store anywhere.Store, input string) bool {
 			return false // the job reports it
 		}
 		defer f.Close()
-		in, err := raster.Open(f, name, raster.Options{Page: 1, Request: raster.Request{MaxPixels: math.MaxInt64}})
+		in, err := raster.Open(f, name, raster.Options{Page: 1, MaxPixels: math.MaxInt64})
 		if err != nil {
 			return false
 		}

@@ -100,7 +100,7 @@ func (m *Image) SetBands(k Derivation) {
 	m.Bands = make([]Meaning, m.Colours())
 	for i, b := range k.Bands[:min(len(m.Bands), len(k.Bands))] {
 		stored := m.FileBand(b.From)
-		band := Meaning{Channel: Channel{Name: cmp.Or(b.Name, stored.Name), Colour: stored.Colour}, Role: stored.Role}
+		band := Meaning{Name: cmp.Or(b.Name, stored.Name), Colour: stored.Colour, Role: stored.Role}
 		if stored.Measured && b.Gain != 0 {
 			band.Scale, band.Offset, band.Unit = stored.Scale*b.Gain, float64(stored.Scale*b.Offset)+stored.Offset, stored.Unit
 		}

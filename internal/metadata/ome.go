@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"halorun/internal/byterange"
 	"halorun/internal/lazy"
 	"halorun/internal/metadata/xmltext"
 )
@@ -47,7 +46,7 @@ func (k Derivation) placedOME(description []byte, p Placement, width, height int
 					isX = !isX
 					axis := a.Named.To - int64(len(name))
 					letter := map[bool]string{true: "X", false: "Y"}[isX]
-					edits = append(edits, xmltext.Edit{Range: byterange.Range{From: axis, To: axis + 1}, Text: letter})
+					edits = append(edits, xmltext.Edit{From: axis, To: axis + 1, Text: letter})
 				}
 				if size := parsePositive(a.Text.In(description)); len(name) == 1 && size > 0 {
 					size *= map[bool]float64{true: wider, false: higher}[isX]

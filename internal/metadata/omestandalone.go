@@ -124,7 +124,7 @@ func (all cuts) except(kept ...*xmltext.Node) (edits []xmltext.Edit) {
 	slices.SortFunc(kept, func(a, b *xmltext.Node) int { return cmp.Compare(a.Outer.From, b.Outer.From) })
 	cut := func(from, to int64) {
 		if from < to {
-			edits = append(edits, xmltext.Edit{Range: byterange.Range{From: from, To: to}, Text: ""})
+			edits = append(edits, xmltext.Edit{From: from, To: to, Text: ""})
 		}
 	}
 	for _, c := range all {

@@ -62,7 +62,7 @@ func (s *Stack) pagesBySeries() (all []*omeSeries, known bool) {
 	}
 	known = listed == len(s.pages)
 	if !known {
-		series = []Series{{Planes: Planes{Places: make(Places, len(s.pages))}}}
+		series = []Series{{Places: make(Places, len(s.pages))}}
 		for i := range s.pages {
 			series[0].Places[i].Z = i
 		}

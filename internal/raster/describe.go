@@ -101,7 +101,7 @@ func (d *Description) SetHeader(h *source.Header) {
 
 // parse describes an image by the header that Open uses.
 func (d *Description) parse(f File) error {
-	o := Options{Request: Request{Alpha: AlphaKeep, MaxPixels: math.MaxInt64}}
+	o := Options{Alpha: AlphaKeep, MaxPixels: math.MaxInt64}
 	if f.Reads.Pages.Stack != nil {
 		o.Page = 1
 	}

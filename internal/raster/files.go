@@ -31,7 +31,7 @@ type FileAxis struct {
 
 // FilesAlong returns files that lie along one axis.
 func FilesAlong(axis string, names []string) Files {
-	return Files{Names: names, Axes: []FileAxis{{Name: axis, Axis: metadata.Axis{Size: len(names)}}}}
+	return Files{Names: names, Axes: []FileAxis{{Name: axis, Size: len(names)}}}
 }
 
 // Along returns the value of Options.Along.

@@ -33,7 +33,7 @@ func ScopeOf(in storage.File) (*Scope, error) {
 	if err != nil || f.Reads.Refers.Scope == nil {
 		return nil, nil // Open reports the error
 	}
-	return f.Reads.Refers.Scope(f.Content, Options{Resources: Resources{File: source.File{File: in}}})
+	return f.Reads.Refers.Scope(f.Content, Options{File: source.File{File: in}})
 }
 
 // JoinsFiles reports whether the options read further images of a folder together with this one, as
@@ -53,5 +53,5 @@ func JoinsFiles(in storage.File, o Options) bool {
 func LinksOf(src *io.SectionReader) Options {
 	outer, _, _ := src.Outer()
 	in, _ := outer.(storage.File)
-	return Options{Resources: Resources{File: source.File{File: in}}}
+	return Options{File: source.File{File: in}}
 }

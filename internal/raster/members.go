@@ -11,7 +11,7 @@ type Members struct{}
 
 // Parse reads the header of the first page. The caller must call its second result at the end.
 func (Members) Parse(in storage.File, request Request, parent *mosaic.Parent) (*source.Header, func(), error) {
-	o := Options{Request: request, Page: 1, Resources: Resources{Mosaic: parent}}
+	o := Options{Request: request, Page: 1, Mosaic: parent}
 	o.unpacked = unpackedFor(in, o)
 	f, err := Identify(in, o)
 	if err != nil {
@@ -30,7 +30,7 @@ func (Members) Open(h *source.Header, request Request) (source.Source, error) {
 	if !Named(h.Format).Data { // GDAL ignores orientations, but not the order of an array
 		h.Orientation = 1
 	}
-	o := Options{Request: request, MetaOptions: MetaOptions{Strip: true}}
+	o := Options{Request: request, Strip: true}
 	s, err := o.complete(h.File.Open(h, request))
 	if err != nil {
 		return nil, err

@@ -165,7 +165,7 @@ func (p *partner) open(f File, o Options, input func() (source.Planes, error)) (
 
 // isReadable reports whether a format can read the first plane of a file.
 func isReadable(in storage.File) bool {
-	o := Options{Request: Request{MaxPixels: math.MaxInt64, Limits: source.Limits{Memory: math.MaxInt64}, Depth: DepthKeep, Bands: []int{1}}, Page: 1}
+	o := Options{MaxPixels: math.MaxInt64, Memory: math.MaxInt64, Depth: DepthKeep, Bands: []int{1}, Page: 1}
 	f, err := Identify(in, o)
 	if err != nil {
 		return false

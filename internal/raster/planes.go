@@ -35,7 +35,7 @@ func Choose(in storage.File, o Options) (*Arrangement, error) {
 
 func viewsOf(in storage.File, o Options) (_ source.Planes, err error) {
 	defer func() { err = source.UnlessFailed(in, err) }()
-	f, err := Identify(in, Options{Request: Request{Bands: []int{1}}, Geometry: o.Geometry, Reader: o.Reader}) // as in Pages
+	f, err := Identify(in, Options{Bands: []int{1}, Geometry: o.Geometry, Reader: o.Reader}) // as in Pages
 	if err == nil {
 		f, err = f.checked(o)
 	}
@@ -161,7 +161,7 @@ type OnePlane struct {
 }
 
 func (OnePlane) Arranged() *Arrangement {
-	return &Arrangement{Count: 1, Series: []metadata.Series{{Planes: metadata.Planes{Places: make(metadata.Places, 1)}}}}
+	return &Arrangement{Count: 1, Series: []metadata.Series{{Places: make(metadata.Places, 1)}}}
 }
 
 func (p OnePlane) Open(_ int, o Request) (source.Source, error) {

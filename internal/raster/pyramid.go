@@ -44,7 +44,7 @@ func (o Output) container() (pyramid.Container, error) {
 
 // PlainRows returns the container whose pieces are the rows of a plane as they are.
 func (o Output) PlainRows() pyramid.Rows {
-	return pyramid.Rows{Size: pyramid.Size{Width: o.Width, Height: o.Height}, Bands: o.Channels, Type: o.Type}
+	return pyramid.Rows{Width: o.Width, Height: o.Height, Bands: o.Channels, Type: o.Type}
 }
 
 // Chunks describes an image that is written InChunks. Check must have accepted it.

@@ -122,7 +122,7 @@ func Walks(in storage.File, o Options) bool { return Named(FormatIn(in, o)).Read
 
 // Pages returns the number of pages or frames that Options.Page can choose from, with Options.Level.
 func Pages(in storage.File, level int) (int, error) {
-	f, err := Identify(in, Options{Request: Request{Bands: []int{1}}}) // with bands, some raw files are read as TIFFs
+	f, err := Identify(in, Options{Bands: []int{1}}) // with bands, some raw files are read as TIFFs
 	if err != nil || f.Reads.Pages.Count == nil {
 		return 1, source.UnlessFailed(in, nil) // Open reports other errors
 	}

@@ -198,7 +198,7 @@ func (o Options) decoded(name string) *decodedVolume {
 	if o.unpacked == nil {
 		return nil
 	}
-	d, _ := o.unpacked.volumes.LoadOrStore(name+o.keyOfAllPages(), &decodedVolume{Bricks: view.Bricks{Reserve: o.unpacked.reserve}})
+	d, _ := o.unpacked.volumes.LoadOrStore(name+o.keyOfAllPages(), &decodedVolume{Reserve: o.unpacked.reserve})
 	return d.(*decodedVolume)
 }
 

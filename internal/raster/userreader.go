@@ -43,7 +43,7 @@ func load(f File, o Options) (*python.Series, error) {
 
 // describeLoaded implements Decoding.Describe.
 func describeLoaded(src *io.SectionReader, d *Description) error {
-	o := Options{Request: Request{Axes: d.GivenAxes, MaxPixels: math.MaxInt64}, Reader: d.reader}
+	o := Options{Axes: d.GivenAxes, MaxPixels: math.MaxInt64, Reader: d.reader}
 	all, err := load(File{readerFormat(), src, LinksOf(src).File.File}, o)
 	if err != nil {
 		return err

@@ -18,5 +18,5 @@ func (r Request) Beginning(ops []string, in *raster.Reader) Request {
 	chain := r.Chain()
 	// TIFF holds all samples. Without metadata, added colours are those of sRGB.
 	first := Recipe{Ops: ops, Format: "tiff", Read: raster.Options{MetaOptions: raster.MetaOptions{Strip: true}}, KeepAll: strconv.FormatBool(r.keepsAll(chain))}
-	return Request{Recipe: first, Findings: Findings{Cutouts: r.Cutouts}, jobMissingRules: r.missingRules(in.Info(), chain)}
+	return Request{Recipe: first, Cutouts: r.Cutouts, jobMissingRules: r.missingRules(in.Info(), chain)}
 }

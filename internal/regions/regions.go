@@ -202,7 +202,7 @@ func (o *Order) Units(numbers rowset.Set) (all []Unit) {
 		for y := r.Lo; y < r.Hi; {
 			rows := min(r.Hi, y-y%f.Step+f.Step) - y
 			if !f.Joins || len(all) == 0 || all[len(all)-1].Hi != n {
-				all = append(all, Unit{Rows: kernels.Rows{Lo: n}, Opens: o.firsts[i] == o.index[r.Plane]})
+				all = append(all, Unit{Lo: n, Opens: o.firsts[i] == o.index[r.Plane]})
 			}
 			u := &all[len(all)-1]
 			u.Hi, u.Bytes = n+rows, u.Bytes+int64(rows)*int64(f.RowBytes)

@@ -41,8 +41,7 @@ type File struct{ file *os.File }
 func New(make Maker) (*File, error) {
 	f, err := make()
 	if err != nil {
-		var path *fs.PathError
-		if errors.As(err, &path) {
+		if path, ok := errors.AsType[*fs.PathError](err); ok {
 			return nil, &Error{Name: path.Path, What: "cannot create it", Err: path.Err}
 		}
 		return nil, &Error{What: "cannot create it", Err: err}

@@ -70,7 +70,7 @@ const (
 // ReadAhead returns an Ahead for an object that answers one request at a time, until ctx ends. It keeps about
 // budget bytes.
 func ReadAhead(ctx context.Context, o Object, size, budget int64) *Ahead {
-	return &Ahead{Object: o, life: ctx, size: size, capacity: budget, budget: budget, guesses: guesses{credit: min(size/creditShare, budget)}}
+	return &Ahead{Object: o, life: ctx, size: size, capacity: budget, budget: budget, credit: min(size/creditShare, budget)}
 }
 
 // Remote returns an Ahead for an object in a store at an address. known has bytes of the same version.
@@ -251,7 +251,7 @@ func (a *Ahead) request(at, n int64, cache bool) *extent {
 	if a.remote {
 		most = maxStoreRequestBytes
 	}
-	c := &extent{Range: byterange.Range{From: at, To: min(at+min(n, most), a.gapEnd(at))}, done: make(chan struct{})}
+	c := &extent{From: at, To: min(at+min(n, most), a.gapEnd(at)), done: make(chan struct{})}
 	a.insert(c, cache)
 	a.queue = append(a.queue, c)
 	return c

@@ -16,7 +16,7 @@ func (h *History) readWaiting(ctx context.Context) (living []string, err error) 
 		return nil, err
 	}
 	db.SetMaxOpenConns(1) // each connection has its own database
-	s := &sqlStore{db: db, dialect: dialect{contains: containsInSQLite}}
+	s := &sqlStore{db: db, contains: containsInSQLite}
 	h.waiting = s
 	if err := inTransaction(ctx, db, func(tx *sql.Tx) error { return s.make(ctx, tx, 0) }); err != nil {
 		return nil, err

@@ -241,7 +241,7 @@ func (p *Pairing) DescribeOne(ctx context.Context, with raster.With, follows fun
 
 // imageIn returns the only image that the reader finds in a folder.
 func (p *Pairing) imageIn(ctx context.Context, dir string) (*worker.Images, error) {
-	c := Catalog{Store: p.store, Search: Search{Reader: p.read.Reader, FollowLinks: true}}
+	c := Catalog{Store: p.store, Reader: p.read.Reader, FollowLinks: true}
 	var files []Found
 	left, err := c.Walk(ctx, dir, "", func(path, name string) error {
 		files = append(files, Found{path, name})

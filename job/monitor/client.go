@@ -122,7 +122,7 @@ func (k *known) ask(ctx context.Context, run, path string) {
 		k.client.Close()
 		k.client = nil
 		if k.status == nil {
-			k.status = &observe.Status{Job: observe.Job{ID: run, Run: run}}
+			k.status = &observe.Status{ID: run, Run: run}
 		}
 		k.status.State = Mute
 	default:

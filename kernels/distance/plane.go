@@ -182,7 +182,7 @@ func (p *Plane) cut(threads int) (err error) {
 	share := blockRows * (blocks/threads + 1)
 	for _, run := range p.runs {
 		for y := run.Lo; y < run.Hi; y += share {
-			s := stretch{Span: span.Span{Lo: y, Hi: min(y+share, run.Hi)}}
+			s := stretch{Lo: y, Hi: min(y+share, run.Hi)}
 			for direction := range s.edges {
 				if s.edges[direction], err = p.store.Allocate(int64(s.blocks()+1) * int64(p.edgeBytes())); err != nil {
 					return err

@@ -25,7 +25,7 @@ type reader struct {
 }
 
 func newReader(p *Plane) *reader {
-	r := &reader{finisher: finisher{Rule: p.Rule}, of: p, marker: NewMarker(p.Rule), line: p.newLine(p.Width), latest: -1}
+	r := &reader{Rule: p.Rule, of: p, marker: NewMarker(p.Rule), line: p.newLine(p.Width), latest: -1}
 	r.marks = make([]byte, blockRows*p.MarkBytes())
 	for direction := range nowhere {
 		r.outside[direction], r.nearest[direction] = p.emptyEdge(direction), p.emptyEdge(direction)

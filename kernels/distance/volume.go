@@ -36,7 +36,7 @@ type Volume struct {
 
 // NewVolume returns a Volume for planes of so many rows.
 func NewVolume(r Rule, height int) *Volume {
-	v := &Volume{finisher: finisher{Rule: r}, height: height, latest: -1, columns: r.newLine(64 * height)}
+	v := &Volume{Rule: r, height: height, latest: -1, columns: r.newLine(64 * height)}
 	v.open, v.targets = make([]uint64, height*r.words()), make([]uint64, height*r.words())
 	for range height {
 		v.nearest = append(v.nearest, [2]edge{r.emptyEdge(up), r.emptyEdge(down)})

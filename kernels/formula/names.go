@@ -11,7 +11,7 @@ import (
 // formula's String has the positions of the image's bands instead of their names. For b[*], names
 // needs an entry for each band, which may be empty.
 func Resolve(text string, names []string, partners ...Input) (*Formula, error) {
-	return (&parser{Formula: Formula{partners: partners}, source: text, mostBands: MaxBands, resolves: true, names: names}).parse()
+	return (&parser{partners: partners, source: text, mostBands: MaxBands, resolves: true, names: names}).parse()
 }
 
 // Names returns the names that stand for bands of the image, given those of its partners. A formula with any names

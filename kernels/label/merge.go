@@ -81,7 +81,7 @@ func (l layout) runsOf(dst []Span, b border) []Span {
 // exchange gets the answers to all summaries, and the count. A rank sends rank 0 the rows of its bands and
 // then their summaries. It receives the count and then the answers.
 func (l *Labels) exchange(ctx context.Context, post Post) error {
-	m := merger{worker: worker{ctx: ctx, of: l, sweep: l.newSweep()}, post: post, ranks: 1}
+	m := merger{ctx: ctx, of: l, sweep: l.newSweep(), post: post, ranks: 1}
 	var rank int
 	if post != nil {
 		rank, m.ranks = post.Place()
@@ -200,12 +200,12 @@ func (m *merger) list(rows []uint64) error {
 			rows = dtype.View[uint64](b)
 		}
 		for i := range len(rows) / 2 {
-			m.layers = append(m.layers, layer{Rows: Rows{Lo: int(rows[2*i]), Hi: int(rows[2*i+1])}, rank: rank, band: i})
+			m.layers = append(m.layers, layer{Lo: int(rows[2*i]), Hi: int(rows[2*i+1]), rank: rank, band: i})
 		}
 	}
 	slices.SortFunc(m.layers, func(a, b layer) int { return cmp.Compare(a.Lo, b.Lo) })
 	next := 0
-	for _, y := range append(m.layers, layer{Rows: Rows{Lo: m.of.height}}) {
+	for _, y := range append(m.layers, layer{Lo: m.of.height}) {
 		if y.Lo != next {
 			return fmt.Errorf("components: row %d is not on exactly one rank", min(next, y.Lo))
 		}

@@ -260,7 +260,7 @@ func (u *union) addEntry(area uint64) {
 func (u *union) number() (count uint64, err error) {
 	slices.SortFunc(u.sections, func(a, b section) int { return cmp.Compare(a.Lo, b.Lo) })
 	v, next := u.of, 0
-	for _, s := range append(u.sections, section{Rows: Rows{Lo: v.depth * v.height}}) {
+	for _, s := range append(u.sections, section{Lo: v.depth * v.height}) {
 		if s.Lo != next {
 			row := min(next, s.Lo)
 			return 0, fmt.Errorf("components: row %d of plane %d is not on exactly one rank", row%v.height, row/v.height)

@@ -79,7 +79,7 @@ func NewVolume(r Rule, width int, order slabs.Layout, rows []Rows, memory int64,
 			z, y := order.At(rest.Lo)
 			_, turn := order.Turn(z, y)
 			first, n := z*v.height+y, min(rest.Hi-rest.Lo, turn.Hi-y, v.pieceRows())
-			v.pieces = append(v.pieces, piece{Rows: Rows{Lo: first, Hi: first + n}, number: rest.Lo, at: size})
+			v.pieces = append(v.pieces, piece{Lo: first, Hi: first + n, number: rest.Lo, at: size})
 			rest.Lo, size = rest.Lo+n, size+int64(n*v.rowBytes())
 		}
 	}
@@ -154,7 +154,7 @@ func (v *Volume) Resolve(ctx context.Context, threads int, post Post) error {
 		v.shares = nil
 		v.forests.Rewind(spill.Region{}, 0)
 	}()
-	newJoiner := func(ctx context.Context) *joiner { return &joiner{ctx: ctx, reader: reader{of: v}} }
+	newJoiner := func(ctx context.Context) *joiner { return &joiner{ctx: ctx, of: v} }
 	if err := inThreads(ctx, threads, v.shares, newJoiner, (*joiner).summarise); err != nil {
 		return err
 	}

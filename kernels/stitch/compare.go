@@ -185,7 +185,7 @@ func (c *comparison) pairUp() {
 		between := [2]int{a.runs[i].part, b.runs[j].part}
 		at := c.index(between, len(c.pairs))
 		if at == len(c.pairs) {
-			c.pairs = append(c.pairs, pair{share: share{between: between}})
+			c.pairs = append(c.pairs, pair{between: between})
 		}
 		c.pairs[at].add(s)
 		if 2*s.pixels > a.area[i]+b.area[j]-s.pixels {

@@ -76,7 +76,7 @@ func (h *Head) IsDeposed() bool { return h.current().state == deposed }
 // Return waits while this head IsDeposed. It returns a new Head, or nil if the job is another head's or has ended.
 // lost replaces Candidate.Lost, and sees is Watcher.Head.
 func (h *Head) Return(ctx context.Context, lost func(), sees func(job, host string)) *Head {
-	w := &waiter{Candidate: h.Candidate, election: h.current(), Watcher: Watcher{Head: sees}}
+	w := &waiter{Candidate: h.Candidate, election: h.current(), Head: sees}
 	w.Lost = lost
 	limit, patience := time.Duration(math.MaxInt64), web.LongestOutage
 	if h.isOnDisk() { // it may hang, which may be why this head has given up

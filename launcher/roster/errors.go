@@ -149,8 +149,7 @@ func (e *tooOften) Unwrap() error { return e.err }
 
 // howOf tells the other ranks how a rank was lost.
 func howOf(err error) string {
-	var died *RankDied
-	if errors.As(err, &died) {
+	if died, ok := errors.AsType[*RankDied](err); ok {
 		if died.Rank == AgentRank {
 			return fmt.Sprintf("ran on host %s, which %s", died.Host, died.How)
 		}

@@ -132,7 +132,7 @@ func (ss *seats) newRank() int {
 
 // add keeps the seats in the order of their ranks.
 func (ss *seats) add(h *host, rank, threads int, epoch uint32) *seat {
-	s := &seat{RankResult: RankResult{Rank: rank, Threads: threads}}
+	s := &seat{Rank: rank, Threads: threads}
 	at := slices.IndexFunc(ss.all, func(o *seat) bool { return o.Rank > rank })
 	if at < 0 {
 		at = len(ss.all)
@@ -144,7 +144,7 @@ func (ss *seats) add(h *host, rank, threads int, epoch uint32) *seat {
 
 // addHead adds the seat of a head that does not compute.
 func (ss *seats) addHead(h *host, epoch uint32) {
-	ss.head = &seat{RankResult: RankResult{Rank: HeadRank}}
+	ss.head = &seat{Rank: HeadRank}
 	ss.all = append(ss.all, ss.head)
 	ss.fill(ss.head, h, epoch)
 }

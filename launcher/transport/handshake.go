@@ -27,7 +27,7 @@ type attempt struct {
 
 // Greet waits until an agent answers that needs no script to start.
 func (s *Setup) Greet(ctx context.Context, host string, p process.Program, timeout time.Duration) (*Agent, error) {
-	return s.handshake(ctx, &attempt{Agent: Agent{Program: p}, host: host}, timeout)
+	return s.handshake(ctx, &attempt{Program: p, host: host}, timeout)
 }
 
 // waitingTime is longer than almost any login to a healthy host.

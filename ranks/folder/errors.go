@@ -125,9 +125,8 @@ func pageOf(err error) string {
 
 // reason returns the error on one line, without the image's name.
 func reason(err error) notice.Text {
-	var in *raster.InputError
 	text := notice.TextOf(err)
-	if errors.As(err, &in) {
+	if in, ok := errors.AsType[*raster.InputError](err); ok {
 		text = (&raster.InputError{Err: in.Err}).Words()
 	}
 	return notice.Text(strings.Map(func(r rune) rune {

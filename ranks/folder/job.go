@@ -230,7 +230,7 @@ func (e *Entry) Pin(info storage.Info) {
 func (e *Entry) StandsForInput() bool { return e.Page <= 1 && e.Polygon.Number == 0 }
 
 func (e *Entry) info() storage.Info {
-	return storage.Info{Name: e.In, Size: e.Size, Version: storage.Version{ModTime: e.ModTime, Tag: e.Tag}}
+	return storage.Info{Name: e.In, Size: e.Size, ModTime: e.ModTime, Tag: e.Tag}
 }
 
 // States of a Record.

@@ -24,7 +24,7 @@ func (th *thread) peek(ctx context.Context, w *work) bool {
 		return false
 	}
 	open := func() *pagedFile {
-		info := storage.Info{Name: w.In, Size: w.Size, Version: storage.Version{ModTime: w.ModTime}}
+		info := storage.Info{Name: w.In, Size: w.Size, ModTime: w.ModTime}
 		paged := &pagedFile{Object: w.head.OpenKnown(info), left: w.Size / 2}
 		w.file = storage.File{Context: w.ctx, Object: paged}
 		return paged

@@ -25,8 +25,7 @@ func (e *Error) text() notice.Text {
 	if errors.As(e.Err, &path) && path.Op == "write" {
 		return notice.Textf("write %s: %v", e.Name, path.Err)
 	}
-	var link *os.LinkError
-	if errors.As(e.Err, &link) {
+	if link, ok := errors.AsType[*os.LinkError](e.Err); ok {
 		return notice.Textf("write %s: cannot %s the temporary file: %v", e.Name, link.Op, link.Err)
 	}
 	if path != nil && path.Op == "mkdir" {

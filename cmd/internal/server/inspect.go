@@ -13,7 +13,6 @@ import (
 	"slices"
 	"strings"
 
-	"halorun/internal/machine"
 	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/raster"
@@ -88,7 +87,7 @@ func (o *order) inspectOps(ctx context.Context, path, name string, sum []byte, o
 	}
 	job := ranks.Job{
 		Input: ranks.File{Name: name}, Output: ranks.File{Name: "a " + e.format}, Recipe: o.recipe(),
-		Resources: machine.Resources{Memory: math.MaxInt64}, // only a rank knows how much it has
+		Memory: math.MaxInt64, // only a rank knows how much it has
 	}
 	job.Ops, job.Format, job.Read = ops(chain), e.format, job.Read.Unmeasured()
 	job.Read.MaxForms = maxForms

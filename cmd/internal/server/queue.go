@@ -55,8 +55,7 @@ func (s *Server) finish(ctx context.Context, j *store.Job, image int) {
 				return
 			}
 		}
-		var wrong *problem
-		if errors.As(err, &wrong) {
+		if wrong, ok := errors.AsType[*problem](err); ok {
 			end, err = store.End{Error: wrong.Detail}, nil
 		}
 		if ctx.Err() != nil || err != nil && s.feeder.isClosed() {

@@ -27,7 +27,7 @@ type Writer struct {
 
 // NewWriter returns a Writer to a file or stream.
 func NewWriter(o Output, to io.Writer, make scratch.Maker) *Writer {
-	return &Writer{Segments: scratch.Segments{Make: make}, Output: o, to: to}
+	return &Writer{Make: make, Output: o, to: to}
 }
 
 // Finish writes the GIF.

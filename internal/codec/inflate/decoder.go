@@ -89,7 +89,7 @@ func decodeAll(dst, src []byte, first stage) error {
 }
 
 func (d *Decoder) decodeBytes(dst, src []byte, first stage) error {
-	d.progress = progress{input: input{in: src, err: io.EOF}, out: dst, sum: 1, stage: first, bare: first != streamHeader}
+	d.progress = progress{in: src, err: io.EOF, out: dst, sum: 1, stage: first, bare: first != streamHeader}
 	err := d.decode()
 	d.in, d.out = nil, nil
 	return err

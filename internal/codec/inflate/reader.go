@@ -29,7 +29,7 @@ func NewReader(src io.Reader) *Reader {
 
 // Reset begins another stream.
 func (r *Reader) Reset(src io.Reader) {
-	r.decoder.progress = progress{input: input{in: r.in[:0], src: src}, out: r.out[:], sum: 1}
+	r.decoder.progress = progress{in: r.in[:0], src: src, out: r.out[:], sum: 1}
 	r.unread, r.err = nil, errFull
 }
 

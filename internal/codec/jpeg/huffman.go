@@ -100,7 +100,7 @@ func (h *huffman) build(s *huffmanSpec, means meaning, lenient bool) error {
 		h.wrong = false
 		return nil
 	}
-	*h = huffman{longCodes: longCodes{symbols: s.symbols}, pairs: h.pairs, lenient: lenient}
+	*h = huffman{symbols: s.symbols, pairs: h.pairs, lenient: lenient}
 	fill(h.fast[:], later)
 	code, at := uint32(0), 0
 	for length := 1; length <= 16; length++ {

@@ -166,7 +166,7 @@ type chunk struct {
 // closedDecoders keeps buffers and Huffman tables for the next image. A slide has thousands of
 // small ones, all with the same tables.
 var closedDecoders = sync.Pool{New: func() any {
-	return &sequential{entropy: entropy{source: newSource(nil, 0)}, planes: new(planes)}
+	return &sequential{source: newSource(nil, 0), planes: new(planes)}
 }}
 
 func newSequential(m *Image) (*sequential, error) {

@@ -84,7 +84,7 @@ type Cascade struct {
 
 // New returns a Cascade with nothing to do. Items take at most budget bytes of memory.
 func New(p *Planes, budget int64, create scratch.Maker) *Cascade {
-	return &Cascade{Planes: p, create: create, Items: Items{spill: scratch.NewSpill(budget, create), all: make(map[Key]*item), unsaved: make(map[Key]*item)}}
+	return &Cascade{Planes: p, create: create, spill: scratch.NewSpill(budget, create), all: make(map[Key]*item), unsaved: make(map[Key]*item)}
 }
 
 // Follow sets what is left to do for all processes together, and drops fragments that are not needed for it. No

@@ -48,7 +48,7 @@ var deepZoomLayout = storage.Folder{Roots: []string{deepzoom.Description}, Files
 // tilesEncoding returns the Encoding of a folder of tiles with a usual compression.
 func tilesEncoding(doc, usual string, scheme func(raster.Output) deepzoom.Scheme) raster.Encoding {
 	return raster.Encoding{
-		Code:  raster.Code{Codec: "halorun/deepzoom", Doc: doc},
+		Codec: "halorun/deepzoom", Doc: doc,
 		Alpha: true, Quality: true,
 		Compressions: []raster.Compression{{Name: "jpeg"}, {Name: "png", Least: 1, Most: 9, Usual: 1}}, Usual: usual,
 		Levels: raster.AlwaysLevels, UsualQuality: 75, // as in libvips
@@ -58,7 +58,7 @@ func tilesEncoding(doc, usual string, scheme func(raster.Output) deepzoom.Scheme
 
 func tilesContainer(o raster.Output, scheme deepzoom.Scheme) (pyramid.Container, error) {
 	d := deepzoom.Output{
-		Size: pyramid.Size{Width: o.Width, Height: o.Height}, Scheme: scheme, Channels: o.Channels, Alpha: o.Alpha, Nodata: o.Nodata,
+		Width: o.Width, Height: o.Height, Scheme: scheme, Channels: o.Channels, Alpha: o.Alpha, Nodata: o.Nodata,
 		Block: o.Block, PNG: !o.UsesJPEG(), Level: max(1, o.Level), Background: o.Background,
 	}
 	d.Quality, d.Fineness = JPEGQuality(o)

@@ -17,7 +17,6 @@ import (
 	"halorun/internal/codec/deepzoom"
 	"halorun/internal/codec/jpeg"
 	"halorun/internal/codec/pyramid"
-	"halorun/internal/metadata"
 	"halorun/internal/raster"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/raster/source"
@@ -27,7 +26,7 @@ import (
 )
 
 var deepZoomDecoding = raster.Decoding{
-	Code:      raster.Code{Codec: "halorun/deepzoom", Doc: "JPEG or PNG tiles with any overlap; levels (--input-level)"},
+	Codec: "halorun/deepzoom", Doc: "JPEG or PNG tiles with any overlap; levels (--input-level)",
 	Recognise: isDeepZoom, Parse: parseDeepZoom, Describe: describeDeepZoom, Explains: true,
 	Refers: raster.Linking{Scope: deepZoomScope},
 }
@@ -100,7 +99,7 @@ func parseDeepZoom(src *io.SectionReader, o raster.Options) (*source.Header, err
 	if err != nil {
 		return nil, err
 	}
-	h.Info = raster.Info{Image: metadata.Image{Width: h.Levels[level][0], Height: h.Levels[level][1]}, Fineness: z.first.Fineness}
+	h.Info = raster.Info{Width: h.Levels[level][0], Height: h.Levels[level][1], Fineness: z.first.Fineness}
 	h.Meta.ICC, h.Downsample = z.first.Meta.ICC, [2]float64{math.Ldexp(1, level), math.Ldexp(1, level)}
 	if o.Level == source.AutoLevel {
 		h.Full = h.Levels[0]
@@ -188,7 +187,7 @@ func (z *deepZoom) openTile(b pyramid.Chunk, t *tileBuffers) (source.Source, err
 	if !f.Reads.Recognise(t.file) {
 		return nil, errors.New("the tile is neither a JPEG nor a PNG")
 	}
-	s, err := f.Open(raster.Options{Request: raster.Request{MaxPixels: math.MaxInt64, Alpha: raster.AlphaKeep, Depth: raster.DepthKeep}})
+	s, err := f.Open(raster.Options{MaxPixels: math.MaxInt64, Alpha: raster.AlphaKeep, Depth: raster.DepthKeep})
 	if err != nil {
 		return nil, err
 	}

@@ -43,7 +43,7 @@ func parseHEIF(format string, src *io.SectionReader, o raster.Options) (*source.
 		return nil, source.Damaged(format, err)
 	}
 	h := &source.Header{Orientation: m.Orientation}
-	h.Info = raster.Info{Image: metadata.Image{Width: m.Width, Height: m.Height, Meta: m.Meta}, Depth: m.Depth, Notices: m.Notices}
+	h.Info = raster.Info{Width: m.Width, Height: m.Height, Meta: m.Meta, Depth: m.Depth, Notices: m.Notices}
 	h.Compression = "HEVC"
 	if m.Codec == "avif" {
 		h.Compression = "AV1"

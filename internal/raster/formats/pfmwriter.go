@@ -11,7 +11,7 @@ import (
 // The rows of a PFM go from bottom to top. Each segment has its rows in that order, and the joiner fills the
 // file from its end.
 var pfmEncoding = raster.Encoding{
-	Code: raster.Code{Codec: "halorun/pnm", Doc: "grey or RGB of float32, little-endian"}, Types: []dtype.Type{dtype.Float32},
+	Codec: "halorun/pnm", Doc: "grey or RGB of float32, little-endian", Types: []dtype.Type{dtype.Float32},
 	Encoder: func(o raster.Output) raster.Encoder { return pfmEncoder{wholeEncoder{o}} },
 	Joiner: func(o raster.Output, _ raster.Encoder, to raster.Destination) raster.Joiner {
 		header := fmt.Appendf(nil, "P%c\n%d %d\n-1.0\n", map[int]byte{1: 'f', 3: 'F'}[o.Channels], o.Width, o.Height)

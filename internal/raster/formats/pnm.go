@@ -32,7 +32,7 @@ var (
 
 func pnmEncoding(channels int, doc string) raster.Encoding {
 	return raster.Encoding{
-		Code:     raster.Code{Codec: "halorun/pnm", Doc: doc + "; 8 or 16 bits"},
+		Codec: "halorun/pnm", Doc: doc + "; 8 or 16 bits",
 		Channels: channels, Types: raster.UnsignedTypes, BigEndian: true,
 		White: raster.WhiteAsLimit,
 		Header: func(o raster.Output) ([]byte, bool) {

@@ -24,7 +24,7 @@ var (
 
 func rawEncoding(channels int, doc string) raster.Encoding {
 	e := raster.Encoding{
-		Code: raster.Code{Codec: "halorun/raw", Doc: "pixels only, with " + doc}, Channels: channels,
+		Codec: "halorun/raw", Doc: "pixels only, with " + doc, Channels: channels,
 		Header: func(raster.Output) ([]byte, bool) { return nil, true },
 	}
 	if channels == 0 {

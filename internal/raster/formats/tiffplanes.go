@@ -244,7 +244,7 @@ func (s *tiffSource) Open(plane int, request raster.Request) (source.Source, err
 }
 
 func (s *tiffSource) open(plane int, request raster.Request) (source.Source, error) {
-	o := raster.Options{Request: request, Resources: raster.Resources{File: s.file.Source()}}
+	o := raster.Options{Request: request, File: s.file.Source()}
 	if s.Split > 0 {
 		plane, o.Bands, o.Needs = plane/s.Split, []int{plane%s.Split + 1}, nil
 	}

@@ -35,7 +35,7 @@ var _ = raster.Register(raster.Format{
 		},
 		Rules: webpRules{}, Encoder: newWholeEncoder, Animate: animateWebP,
 		Joiner: func(o raster.Output, _ raster.Encoder, to raster.Destination) raster.Joiner {
-			return &webpWriter{Segments: scratch.Segments{Make: o.Scratch}, Output: o, to: to}
+			return &webpWriter{Make: o.Scratch, Output: o, to: to}
 		},
 	},
 })

@@ -33,7 +33,7 @@ var zarrLayout = storage.Folder{Roots: []string{"zarr.json", ".zattrs"}, Owns: o
 // zarrEncoding describes a version of OME-Zarr. The first compression is the default.
 func zarrEncoding(doc, usual string, compressions ...raster.Compression) raster.Encoding {
 	return raster.Encoding{
-		Code:  raster.Code{Codec: "halorun/zarr", Doc: doc + "; all types, any number of bands; stacks"},
+		Codec: "halorun/zarr", Doc: doc + "; all types, any number of bands; stacks",
 		Types: raster.AllTypes, AnyBands: true, Alpha: true, Compressions: append(compressions, raster.Compression{Name: "blosc"}, raster.Compression{Name: "none"}), Usual: usual,
 		Meta: metadata.Capacity{Axes: true}, Levels: raster.AlwaysLevels, Rules: zarrRules{}, Stack: zarrStack,
 		Container: func(o raster.Output) (pyramid.Container, error) {
@@ -45,7 +45,7 @@ func zarrEncoding(doc, usual string, compressions ...raster.Compression) raster.
 // zarrOutput returns the description of an OME-Zarr for package zarr.
 func zarrOutput(o raster.Output) zarr.Output {
 	z := zarr.Output{
-		Size:    pyramid.Size{Width: o.Width, Height: o.Height},
+		Width: o.Width, Height: o.Height,
 		Samples: o.ChunkSamples(),
 		Zarr2:   o.Format == "ome-zarr-0.4", Block: o.Block, BlockZ: o.BlockZ, Z: o.Z, Compression: o.Compression, Level: o.Level,
 		Labels: o.MarksLabels(), Mask: o.Mask == metadata.MaskIsAlpha && o.KeepsAll,

@@ -163,7 +163,7 @@ func (s *arraySource) setSeries() {
 			return
 		}
 		places := zarr.Places(max(1, from.Z.Size), max(1, from.T.Size))
-		series := metadata.Series{Planes: metadata.Planes{Z: from.Z, T: from.T, Places: places, Guessed: from.Guessed}}
+		series := metadata.Series{Z: from.Z, T: from.T, Places: places, Guessed: from.Guessed}
 		if len(s.index.Series) > 1 {
 			series.Name, series.Of = from.Name, make(metadata.Numbers, len(places))
 			for page := range series.Of {
@@ -206,7 +206,7 @@ func (s *arraySource) Open(plane int, o raster.Request) (source.Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	own := raster.Options{Request: o, Resources: raster.Resources{File: s.Source()}}
+	own := raster.Options{Request: o, File: s.Source()}
 	cache := own.LayerCache()
 	if s.index.Series[i].Depths != nil && s.whole && !o.ByPlane { // other pages are read through layers
 		cache = 0
@@ -237,5 +237,5 @@ func (s *arraySource) OpenLayer(planes []int, o raster.Request) (source.Source, 
 		p = m.Layer(level, pages)
 	}
 	p.Deliver(h.Step, 0)
-	return h.File.Explained(m.decoder(h, p, raster.Options{Resources: raster.Resources{File: h.File}})), nil
+	return h.File.Explained(m.decoder(h, p, raster.Options{File: h.File})), nil
 }

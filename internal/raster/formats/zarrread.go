@@ -24,8 +24,8 @@ import (
 )
 
 var zarrDecoding = raster.Decoding{
-	Code: raster.Code{Codec: "halorun/zarr", Doc: "versions 0.1 to 0.5, and plain arrays of Zarr 2 and 3; bool, all integers and floating point; shards; " +
-		"uncompressed, Blosc, gzip, LZ4, zlib, zstd; planes as pages (--page) and levels (--input-level)"},
+	Codec: "halorun/zarr", Doc: "versions 0.1 to 0.5, and plain arrays of Zarr 2 and 3; bool, all integers and floating point; shards; " +
+		"uncompressed, Blosc, gzip, LZ4, zlib, zstd; planes as pages (--page) and levels (--input-level)",
 	Bands: true, Scale: true, Explains: true, Recognise: isZarr, Parse: parseZarr, Describe: describeZarr,
 	Pages:  raster.Paging{Count: zarrPages, Stack: zarrPlanes},
 	Refers: raster.Linking{Scope: zarrScope, Listed: listedZarrs, Roots: zarr.RootFiles},
@@ -156,7 +156,7 @@ func (m *zarrImage) header(page int, cache int64, o raster.Options) (*source.Hea
 	found := m.Search(level, listZarr(o.File), o.Chunks)
 	p := m.Plane(level, page)
 	h.Info = raster.Info{
-		Image:  metadata.Image{Width: p.Width, Height: p.Height, Meta: m.first},
+		Width: p.Width, Height: p.Height, Meta: m.first,
 		Chunks: found, Notices: slices.Clone(m.Notices),
 	}
 	h.Corrections = slices.Clone(m.Corrections)
@@ -257,7 +257,7 @@ func (m *zarrImage) layout(p *zarr.Plane) samples.Layout {
 }
 
 func describeZarr(src *io.SectionReader, d *raster.Description) error {
-	store := zarrStore(src, raster.Options{Request: raster.Request{Axes: d.GivenAxes}})
+	store := zarrStore(src, raster.Options{Axes: d.GivenAxes})
 	contents, err := store.Contents()
 	if err != nil {
 		return err

@@ -197,7 +197,7 @@ func (s *Set) readScope(ctx context.Context, from storage.Store, root storage.Ob
 	if found == nil || err != nil {
 		return nil, err
 	}
-	whole := &scope{Scope: raster.Scope{Names: append([]string{s.Root}, s.Behind...), Takes: found.Takes, ForeignFolder: found.ForeignFolder, Confined: map[string]bool{}}}
+	whole := &scope{Names: append([]string{s.Root}, s.Behind...), Takes: found.Takes, ForeignFolder: found.ForeignFolder, Confined: map[string]bool{}}
 	for _, name := range found.Given {
 		if err := storage.Admit(from, name); err != nil {
 			return nil, err

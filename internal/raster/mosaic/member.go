@@ -81,8 +81,8 @@ func (s *member) open(ending string, level int, choose bandChoice) (r source.Sou
 		}
 	}()
 	o := source.Request{
-		MaxPixels: outer.MaxPixels, Limits: source.Limits{Memory: outer.Memory / 2, Spare: max(outer.Memory, outer.Spare), Scratch: outer.Scratch}, Strict: outer.Strict,
-		Copy: source.Copy{Level: level}, Depth: samples.Keep, Policy: samples.Policy{Depth: samples.StoredValue}, Alpha: samples.Keep,
+		MaxPixels: outer.MaxPixels, Memory: outer.Memory / 2, Spare: max(outer.Memory, outer.Spare), Scratch: outer.Scratch, Strict: outer.Strict,
+		Level: level, Depth: samples.Keep, Policy: samples.Policy{Depth: samples.StoredValue}, Alpha: samples.Keep,
 	}
 	if level < 0 {
 		o.Level, o.Shrink = 0, 1<<-level

@@ -79,7 +79,7 @@ func arrangeSeries(ctx context.Context, name string, reader *worker.Reader, chos
 		return nil, err
 	}
 
-	s := &Series{Arrangement: source.Arrangement{Alike: true}, Arrays: make([]*Array, len(all))}
+	s := &Series{Alike: true, Arrays: make([]*Array, len(all))}
 	if len(all) > 1 { // a library may need a second for each
 		if s.Index, err = json.Marshal(all); err != nil {
 			return nil, err
@@ -147,7 +147,7 @@ func inSeries(n, count int, err error) error {
 
 // add appends the planes of an array. If that is nil, one plane keeps the number of the series.
 func (s *Series) add(a *Array) {
-	series := metadata.Series{Planes: metadata.Planes{Places: make(metadata.Places, 1)}}
+	series := metadata.Series{Places: make(metadata.Places, 1)}
 	if a != nil {
 		series = a.Series[0]
 		series.Name = a.SeriesName

@@ -120,7 +120,7 @@ func (p Placing) axes(width, height int) (x, y gridAxis) {
 }
 
 func newGridAxis(length, size int, step float64, exact func(float64) float64) gridAxis {
-	a := gridAxis{Axis: resample.Axis{Start: exact(0), Step: step, End: size}, exact: exact}
+	a := gridAxis{Start: exact(0), Step: step, End: size, exact: exact}
 	a.whole = math.Abs(a.Start-math.Round(a.Start))+float64(math.Abs(math.Abs(step)-1)*float64(length)) <= tolerance
 	return a
 }

@@ -23,7 +23,7 @@ func WithPartners(plane source.Source, names []string, partners []source.Source)
 			h.Zones = own.Zones
 		}
 		h.With = append(h.With, kernels.Partner{
-			Name: name, Pixel: kernels.Pixel{Type: own.Type, Alpha: own.Alpha, Nodata: own.Nodata}, Bands: own.Colours(),
+			Name: name, Type: own.Type, Alpha: own.Alpha, Nodata: own.Nodata, Bands: own.Colours(),
 			Labels: own.HasClasses(), Scaled: slices.ContainsFunc(own.Bands, metadata.Meaning.IsScaled),
 		})
 	}

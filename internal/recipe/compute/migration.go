@@ -32,8 +32,8 @@ func (s *stack) openPageFile(ctx context.Context, plane int) *raster.Reader {
 	}
 	// Bands that are named arrive as they are stored, also alpha and the indexes of a palette.
 	o := raster.Options{
-		Request:     raster.Request{MaxPixels: math.MaxInt64, Depth: raster.DepthKeep, Policy: samples.Policy{Depth: samples.StoredValue}},
-		MetaOptions: raster.MetaOptions{Strip: true},
+		MaxPixels: math.MaxInt64, Depth: raster.DepthKeep, Policy: samples.Policy{Depth: samples.StoredValue},
+		Strip: true,
 	}
 	for band := range p.Output.Channels {
 		o.Bands = append(o.Bands, band+1)

@@ -60,7 +60,7 @@ func (o *object) reset(key uint64) {
 		o.histogram.classes = o.histogram.classes[:0]
 	}
 	for i := range o.bands {
-		o.bands[i] = band{bucket: bucket{least: math.MaxUint64}}
+		o.bands[i] = band{least: math.MaxUint64}
 	}
 	for i, m := range o.more {
 		o.more[i] = overflow{m.sum[:0], m.squares[:0]}

@@ -109,7 +109,7 @@ type reply struct {
 }
 
 func (r reply) info(name string) storage.Info {
-	return storage.Info{Name: name, Size: r.Size, Version: storage.Version{ModTime: r.ModTime}}
+	return storage.Info{Name: name, Size: r.Size, ModTime: r.ModTime}
 }
 
 // Error is an error of the server's store. It has the same text, and the causes that callers ask for.

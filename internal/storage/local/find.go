@@ -38,7 +38,7 @@ func DescribeListed(path string) (storage.Info, error) {
 func infoOf(path string, st *unix.Stat_t) storage.Info {
 	return storage.Info{
 		Name: path, Size: st.Size, ChangeTime: st.Ctim.Nano(),
-		Version: storage.Version{Boot: platform.Boot(), Device: uint64(st.Dev), Inode: st.Ino, ModTime: st.Mtim.Nano()},
+		Boot: platform.Boot(), Device: uint64(st.Dev), Inode: st.Ino, ModTime: st.Mtim.Nano(),
 	}
 }
 

@@ -139,7 +139,7 @@ func (a *assembly) add(at int64, b []byte) (<-chan struct{}, error) {
 	}
 	p := a.open[number]
 	if p == nil {
-		p = &openPart{buffer: buffer{store: a.store}}
+		p = &openPart{store: a.store}
 		a.open[number] = p
 	}
 	if err := p.write(within.From, b); err != nil {

@@ -49,7 +49,7 @@ func (w *folderWriter) Share() bool                     { return true }
 func (w *folderWriter) Reset(ctx context.Context) error { return w.sending.check(ctx) }
 
 func (w *folderWriter) Stat(ctx context.Context) (storage.Info, error) {
-	return storage.Info{Name: w.draft.name, Version: storage.Version{Tag: w.draft.id}}, context.Cause(ctx)
+	return storage.Info{Name: w.draft.name, Tag: w.draft.id}, context.Cause(ctx)
 }
 
 func (w *folderWriter) WriteAt(context.Context, int64, ...[]byte) error {

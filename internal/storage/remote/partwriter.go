@@ -48,7 +48,7 @@ func (w *partWriter) Limits() storage.Limits { return w.limits }
 func (w *partWriter) Grid() int64            { return w.draft.grid }
 
 func (w *partWriter) Stat(ctx context.Context) (storage.Info, error) {
-	return storage.Info{Name: w.draft.name, Size: w.draft.size, Version: storage.Version{Tag: w.draft.id}}, context.Cause(ctx)
+	return storage.Info{Name: w.draft.name, Size: w.draft.size, Tag: w.draft.id}, context.Cause(ctx)
 }
 
 func (w *partWriter) ask(ctx context.Context, q question) (answer, error) {

@@ -135,7 +135,7 @@ func (o *object) Sync(ctx context.Context) error { return context.Cause(ctx) }
 
 func (o *object) Stat(ctx context.Context) (info storage.Info, err error) {
 	err = o.store.do(ctx, func() error {
-		info = storage.Info{Name: o.target, Size: int64(len(o.bytes)), Version: storage.Version{Boot: "memory", Inode: o.number}}
+		info = storage.Info{Name: o.target, Size: int64(len(o.bytes)), Boot: "memory", Inode: o.number}
 		return nil
 	})
 	return info, err

@@ -31,7 +31,7 @@ func (l Listing) CutPlain(page []byte) (plain []storage.Info, rest []byte) {
 		changed, badTime := time.Parse(l.TimeLayout, field(l.Time))
 		valid := name != "" && tag != "" && size > 0 && badSize == nil && badTime == nil
 		if valid && strings.HasPrefix(entry, "<"+l.Entry+">") && !strings.ContainsAny(name, "&\r") {
-			plain = append(plain, storage.Info{Name: name, Size: size, Version: storage.Version{Tag: tag, ModTime: changed.Unix() * 1e9}})
+			plain = append(plain, storage.Info{Name: name, Size: size, Tag: tag, ModTime: changed.Unix() * 1e9})
 		} else {
 			rest = append(rest, entry...)
 		}

@@ -245,7 +245,7 @@ func blockOf(op *kernels.Grid, block int, samples []byte) worker.Block {
 	b := worker.Block{
 		Height: height, Width: width, Bands: op.InBytes() / in.Type.Bytes(), Type: in.Type, Samples: samples[:height*width*op.In.Channels],
 		Core: [3]int{a.Columns.Len(), a.Rows.Len(), op.Slab(block / op.Across()).Len()},
-		Info: worker.Info{X: a.Columns.Lo, Y: a.Rows.Lo, ImageWidth: op.In.Width, ImageHeight: op.In.Height, Nodata: in.Nodata},
+		X:    a.Columns.Lo, Y: a.Rows.Lo, ImageWidth: op.In.Width, ImageHeight: op.In.Height, Nodata: in.Nodata,
 	}
 	if op.Code.AlongZ() {
 		b.Depth, b.Z, b.Planes = planes.Len(), planes.Lo+op.Code.HaloZ, op.Planes
@@ -281,7 +281,7 @@ func innerRows(op *kernels.Grid, b worker.Block) iter.Seq[int] {
 func One(ctx context.Context, op *kernels.Grid, block int, source Source) (worker.Block, error) {
 	samples, to := make([]byte, op.BlockBytes()), make([]target, op.Across())
 	to[block%len(to)].Region = spill.InMemory(samples)
-	c, err := newCutter(op, &store{Allocator: spill.Allocator{Limit: 1 << 62}}, source)
+	c, err := newCutter(op, &store{Limit: 1 << 62}, source)
 	if err == nil {
 		err = c.cut(ctx, block/op.Across(), to)
 	}

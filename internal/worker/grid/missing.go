@@ -68,7 +68,7 @@ func withMissing(op *kernels.Grid, returned worker.Result) []input {
 	}
 	inputs := slices.DeleteFunc(taken(op, returned), func(p input) bool { return p.Nodata == "" && !p.Alpha && !p.Type.IsFloat() })
 	if in := op.InPixel; in.Nodata != "" || in.Alpha {
-		inputs = append(inputs, input{Partner: kernels.Partner{Pixel: in, Bands: in.Bands(op.With.Without(op.In))}})
+		inputs = append(inputs, input{Pixel: in, Bands: in.Bands(op.With.Without(op.In))})
 	}
 	return inputs
 }

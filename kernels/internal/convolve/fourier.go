@@ -65,7 +65,7 @@ func NewFourier(s Sums, in vec.Shape, tolerance float64) (f *Fourier, cost int) 
 	}
 	for height := fft.MaxSide / 2; height >= max(r, fft.Lanes); height /= 2 {
 		for width := fft.MaxSide; width >= max(c, fft.Lanes); width /= 2 {
-			next := Fourier{Sums: s, Size: fft.Size{Width: width, Height: height}, partWidth: width - c + 1, CellHeight: height - r + 1}
+			next := Fourier{Sums: s, Width: width, Height: height, partWidth: width - c + 1, CellHeight: height - r + 1}
 			roundings := next.Error() * math.Sqrt(squares)
 			next.precision, next.error = dtype.Float64, 0x1p-53*roundings
 			if s.Type == dtype.Uint8 && 0x1p-24*roundings*vec.White*math.Abs(s.Gain) < tolerance {

@@ -65,7 +65,7 @@ func newWordDots(w windows, in, bands int) *rowTable {
 		return nil
 	}
 	w = w.widened(rounds*taps, in)
-	dots := &rowTable{rowCode: rowCode{run: wordDotCodes[bands].group}, rounds: rounds, step: taps * bands, size: 4 * w.taps, group: bands}
+	dots := &rowTable{run: wordDotCodes[bands].group, rounds: rounds, step: taps * bands, size: 4 * w.taps, group: bands}
 	dots.blocks, dots.table = make([]rowBlock, len(w.first)), vec.Aligned(len(w.first)*dots.size)
 	for i, first := range w.first {
 		dots.blocks[i].source[0], dots.blocks[i].result = first*int32(bands), int32(i*bands)
@@ -89,7 +89,7 @@ func newByteDots(w windows, in, bands int) *rowTable {
 		return nil
 	}
 	w = w.widened(rounds*taps, in)
-	dots := &rowTable{rowCode: rowCode{run: dotCodes[bands].group}, rounds: rounds, step: taps * bands, group: dotPixels * bands}
+	dots := &rowTable{run: dotCodes[bands].group, rounds: rounds, step: taps * bands, group: dotPixels * bands}
 	dots.blocks = make([]rowBlock, (len(w.first)+dotPixels-1)/dotPixels)
 	pixelSize := rounds * dotParts * dotVector
 	dots.size = dotPixels * pixelSize

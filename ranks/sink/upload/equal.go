@@ -27,7 +27,7 @@ func (l Layout) planEqual(pieces []Piece, stored []storage.Part) (all []storage.
 	}
 	next, skip := 0, int64(0)
 	for at := int64(0); at < size; at += grid {
-		part := Part{Part: storage.Part{Number: len(all) + 1, Size: min(grid, size-at)}}
+		part := Part{Number: len(all) + 1, Size: min(grid, size-at)}
 		for left := part.Size; left > 0; {
 			piece := pieces[next]
 			n := min(left, piece.Size-skip)

@@ -120,7 +120,7 @@ func (p *planner) endsSoon(piece int) bool {
 }
 
 func (p *planner) add(from, to int) {
-	part := Part{Part: storage.Part{Number: from + 1, Size: p.at[to] - p.at[from]}}
+	part := Part{Number: from + 1, Size: p.at[to] - p.at[from]}
 	for i := p.first(from); i < p.first(to); i++ {
 		part.add(Run{From: i, To: i + 1, Piece: p.pieces[i]})
 	}

@@ -34,7 +34,7 @@ func compose(before, after example, at image.Point) *image.NRGBA {
 
 // fitted returns the PNG of m in the middle of an image of the given size.
 func fitted(ctx context.Context, m *image.NRGBA, size kernels.Shape) ([]byte, error) {
-	p := example{Shape: kernels.Shape{Width: m.Rect.Dx(), Height: m.Rect.Dy(), Channels: 4}}
+	p := example{Width: m.Rect.Dx(), Height: m.Rect.Dy(), Channels: 4}
 	for y := range p.Height {
 		p.rows = append(p.rows, m.Pix[y*m.Stride:][:p.RowBytes()])
 	}

@@ -30,7 +30,6 @@ import (
 	"halorun/launcher/control"
 	"halorun/launcher/direct"
 	"halorun/launcher/roster"
-	"halorun/ranks"
 	"halorun/ranks/folder"
 )
 
@@ -127,7 +126,7 @@ func (p *Pool) next() func() error {
 	p.starts++
 	job := folder.Job{
 		Output: p.Dir, Temp: p.Temp + strconv.Itoa(p.starts), Serves: true,
-		Options: ranks.Options{Split: folder.DefaultLarge}, Resources: p.Resources,
+		Split: folder.DefaultLarge, Resources: p.Resources,
 		ImageMemory: folder.ImageMemoryOf(p.Memory), Patience: folder.DefaultPatience,
 	}
 	d := folder.NewDispatcher(job, nil)

@@ -98,7 +98,7 @@ func (p *Part) lose(ctx context.Context, o raster.Output) error {
 	if err != nil {
 		return err
 	}
-	in, err := raster.Open(local.Read(ctx, f), "preview", raster.Options{Request: raster.Request{MaxPixels: 1 << 62, Alpha: raster.AlphaKeep}})
+	in, err := raster.Open(local.Read(ctx, f), "preview", raster.Options{MaxPixels: 1 << 62, Alpha: raster.AlphaKeep})
 	if err != nil {
 		f.Close()
 		return err

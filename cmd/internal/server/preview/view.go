@@ -104,8 +104,8 @@ func (p *Image) Part(ctx context.Context, v View) (*Part, error) {
 	}
 	shown := v.Area.on(out, c.out)
 	part := &Part{
-		Screen: display.Screen{Rows: rows, Shape: kernels.Shape{Width: shown.Columns.Len(), Height: shown.Rows.Len(), Channels: c.out.Channels}, Alpha: o.Alpha},
-		Exact:  c.layer == 0 && !c.guess && !plan.guess, Whole: out, Area: rectOf(shown).scaled(c.out, out), meta: o.Meta,
+		Rows: rows, Shape: kernels.Shape{Width: shown.Columns.Len(), Height: shown.Rows.Len(), Channels: c.out.Channels}, Alpha: o.Alpha,
+		Exact: c.layer == 0 && !c.guess && !plan.guess, Whole: out, Area: rectOf(shown).scaled(c.out, out), meta: o.Meta,
 	}
 	place := kernels.PlacementOf(plan.stages)
 	part.Source, part.Covered = placed(part.Area, place).within(p.Shape()), part.Area

@@ -37,7 +37,7 @@ func (p *Image) findChannels(planes metadata.Planes) {
 
 // channelsOf returns the channels of a page, or nil if it cannot be read.
 func (p *Image) channelsOf(page int) []metadata.Channel {
-	r, err := p.open(p.ctx, raster.Options{Request: raster.Request{Bands: []int{1}}, Page: page})
+	r, err := p.open(p.ctx, raster.Options{Bands: []int{1}, Page: page})
 	if err != nil {
 		return nil
 	}

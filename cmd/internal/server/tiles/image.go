@@ -151,7 +151,7 @@ func (p *Image) countPages() (err error) {
 			}
 		}
 		if p.Read.Page == 0 {
-			r, err := p.open(p.ctx, raster.Options{Request: raster.Request{Bands: []int{1}}})
+			r, err := p.open(p.ctx, raster.Options{Bands: []int{1}})
 			if err == nil {
 				p.firstPage = 0
 				r.Close()

@@ -226,5 +226,5 @@ func (v *view) samplesIn(rows [][]byte, band int) display.Samples {
 		index = max(0, slices.Index(pl.numbers, band)) // a channel that is a page is its only band
 	}
 	s := pl.samples
-	return display.Samples{Rows: rows, Pixel: kernels.Pixel{Type: s.Type, Alpha: s.Alpha, Nodata: s.Nodata}, Count: s.Channels, Index: index}
+	return display.Samples{Rows: rows, Type: s.Type, Alpha: s.Alpha, Nodata: s.Nodata, Count: s.Channels, Index: index}
 }

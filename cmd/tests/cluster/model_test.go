@@ -80,14 +80,11 @@ func (m *scaleModel) seconds(heads []string, program, line string) float64 {
 	return time.Since(began).Seconds()
 }
 
-// job returns the seconds of the job in one of the layouts, or on "one host". With tiny, the image
-// has nearly no pixels.
+// job returns the seconds of the job in one of the layouts. With tiny, the image has nearly no pixels.
 func (m *scaleModel) job(program, layout string, tiny bool) float64 {
 	heads, where := m.hosts[:1], "--remote-path "+program+" --host "+strings.Join(m.hosts, ",")
 	in, out := "/tmp/slide", "/tmp/out"
 	switch layout {
-	case "one host":
-		where = "-n 1"
 	case "control":
 		heads, where, in = m.hosts, "-n 1", m.Shared("share")
 	case "shared files":
@@ -113,11 +110,10 @@ func spread(values []float64) string {
 // idle cores.
 func BenchmarkScaleModel(b *testing.B) {
 	m := newScaleModel(b, 8, 49152)
-	one := m.work("one host")
 	fmt.Println(modelHeading)
-	m.printRows("", one, 5)
+	m.printRows("", 5)
 	m.bind()
-	m.printRows(", one CPU each", one, 5)
+	m.printRows(", one CPU each", 5)
 }
 
 // BenchmarkOrdinaryFiles is BenchmarkScaleModel for 'blur' of a JPEG and a PNG as libvips writes them.
@@ -130,14 +126,15 @@ func BenchmarkOrdinaryFiles(b *testing.B) {
 			runHere(b, "vips", fmt.Sprintln("copy", m.Shared(name+".tif"), m.Shared(name+m.ext)+file.options))
 			m.Run("h1", "cp", m.Shared(name+m.ext), "/tmp")
 		}
-		m.printRows(", "+file.name, m.work("one host"), 3)
+		m.printRows(", "+file.name, 3)
 	}
 }
 
-const modelHeading = "\n| 8 hosts | time (least, most) | speed-up | of the control | in the worst round |\n| --- | --- | --- | --- | --- |"
+const modelHeading = "\n| 8 hosts | time (least, most) | of the control | in the worst round |\n| --- | --- | --- | --- |"
 
-// printRows measures all layouts in turn. one is the time on one host.
-func (m *scaleModel) printRows(suffix string, one float64, rounds int) {
+// printRows measures all layouts in turn, and compares each with the control. A run on one host is
+// not a fair baseline: its speed-ups can exceed the number of hosts, even for the control.
+func (m *scaleModel) printRows(suffix string, rounds int) {
 	seconds, ofControl := make(map[string][]float64), make(map[string][]float64)
 	for round := range rounds {
 		for _, layout := range layouts {
@@ -147,7 +144,7 @@ func (m *scaleModel) printRows(suffix string, one float64, rounds int) {
 	}
 	for _, layout := range layouts {
 		median := bench.Median(seconds[layout])
-		fmt.Printf("| %s | %s | %.2f | %.2f | %.2f |\n", layout+suffix, spread(seconds[layout]),
-			one/median, bench.Median(seconds["control"])/median, slices.Min(ofControl[layout]))
+		fmt.Printf("| %s | %s | %.2f | %.2f |\n", layout+suffix, spread(seconds[layout]),
+			bench.Median(seconds["control"])/median, slices.Min(ofControl[layout]))
 	}
 }

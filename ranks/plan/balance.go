@@ -159,7 +159,7 @@ func fedSpeed(paces []Pace) float64 {
 
 // concentrate gives the weights of the members that starve to fewer of them, if each would get only a few units of those that
 // are left. Fewer members fill the same link, with fewer halos, and end more evenly.
-func concentrate(weights []float64, members []Pace, units float64) {
+func concentrate(weights []float64, members []Pace, head int, units float64) {
 	const leastUnits, reserve = 8, 2
 	var starved []int
 	var pool, all float64
@@ -169,7 +169,11 @@ func concentrate(weights []float64, members []Pace, units float64) {
 			starved, pool = append(starved, m), pool+weight
 		}
 	}
-	needed := max(1, math.Floor(units*pool/all/leastUnits), math.Ceil(reserve*pool/fedSpeed(members)))
+
+	// Rows that a member has only received count as done, so it can seem many times faster than it is.
+	// The head's speed is the limit of that estimate.
+	speed := min(fedSpeed(members), weights[head])
+	needed := max(1, math.Floor(units*pool/all/leastUnits), math.Ceil(reserve*pool/speed))
 	if !(needed < float64(len(starved))) {
 		return
 	}

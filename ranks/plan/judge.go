@@ -107,12 +107,13 @@ func (j *Judge) corrected(member int, p Pace) Pace {
 	case j.Remote == nil:
 		p.Starved = 0
 	case !j.Remote[member]: // it only waits for the halo of its last tile, which a slow link may hold up
+		ahead := min(j.few(), p.Done+p.Left/2) // rows that are only decoded count half
 		if p.Left <= max(2*int64(stage.TileRows), j.few()/2) && p.Done > 0 && p.IsStarved() {
 			p.Left = 0
 		}
 		p.Busy, p.Starved = max(p.Busy-p.Starved, p.Busy/10), 0
-		if p.Done > 0 && stage.ChunkRows > 0 { // it has also started, and decoded ahead
-			p.Done += j.few()
+		if p.Done > 0 && stage.ChunkRows > 0 { // it has also started, and decoded ahead within its own rows
+			p.Done += ahead
 		}
 	case p.IsStarved() && p.Done < j.few():
 		p.Done = max(p.Done, min(j.few(), int64(float64(p.Moved)/j.RowBytes)))
@@ -161,7 +162,7 @@ func (j *Judge) worthIt(now time.Duration) bool {
 	j.Repeated = repeated
 	if j.Remote != nil { // on one host, speeds mostly tell what the finished rows have cost
 		j.Weights, j.Link = next, cmp.Or(link, j.Link)
-		concentrate(j.Weights, members, left/float64(few*int64(j.Plan.Threads)))
+		concentrate(j.Weights, members, j.Head, left/float64(few*int64(j.Plan.Threads)))
 	}
 	return true
 }

@@ -96,9 +96,40 @@ func TestFewHostsFillASlowLink(t *testing.T) {
 	members := []Pace{{Done: 1000, Busy: 10 * time.Second}, starved, starved, starved}
 	for units, want := range map[float64][]float64{100: {100, 3, 0, 0}, 1000: {100, 1, 1, 1}} {
 		got := []float64{100, 1, 1, 1}
-		concentrate(got, members, units)
+		concentrate(got, members, 0, units)
 		if !slices.Equal(got, want) {
 			t.Errorf("%v units: %v", units, got)
+		}
+	}
+}
+
+// The hosts have received 1,000 rows, and have hardly begun to compute them.
+func TestNoHostIsThoughtFasterThanTheHead(t *testing.T) {
+	receiving := Pace{Done: 1000, Left: 9000, Busy: time.Second, Starved: 990 * time.Millisecond}
+	members := []Pace{{Done: 1000, Busy: time.Second}, receiving, receiving, receiving}
+	want := []float64{1000, 800, 800, 800}
+
+	got := slices.Clone(want)
+	concentrate(got, members, 0, 10)
+	if !slices.Equal(got, want) {
+		t.Errorf("weights %v, want %v", got, want)
+	}
+}
+
+// A chunk row of a stack can have more rows than the head's whole share.
+func TestHeadDecodesAheadOnlyWithinItsRows(t *testing.T) {
+	j := Judge{Remote: remote(2), Plan: Plan{Stages: []Stage{{TileRows: 10, ChunkRows: 1000}}}}
+	for name, c := range map[string]struct {
+		done, left int64
+		want       int64
+	}{
+		"it has just begun":      {done: 10, left: 600, want: 320},
+		"it has finished":        {done: 600, want: 1200},
+		"it has many chunk rows": {done: 5000, left: 600, want: 6500},
+	} {
+		got := j.corrected(0, Pace{Done: c.done, Left: c.left, Busy: time.Second, Starved: time.Second / 2})
+		if got.Done != c.want {
+			t.Errorf("%s: %d rows count as done, want %d", name, got.Done, c.want)
 		}
 	}
 }

@@ -39,6 +39,7 @@ type Rank struct {
 
 	speeds       plan.Measured // on the head
 	measuredCost float64       // on the head: see isUnderestimated
+	triesLinks   bool          // likewise
 
 	// For the present part:
 	part      compute.Part

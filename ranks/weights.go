@@ -104,7 +104,11 @@ func (r *Rank) estimateWeights(readers []bool, serial bool, link float64) []floa
 		}
 		c.Serving[m], c.Link[m] = signing+serving, link
 		c.Optional[m] = r.knowsCosts() && serving > slightCost && head < r.world.Staying() && !r.world.BesideHead(m)
-		if c.Optional[m] && serial { // all turns wait for a slow link, and a new plan decodes again
+		switch {
+		case !c.Optional[m] || !serial:
+		case r.triesLinks: // at best, the long messages of rows cost half as much
+			c.Serving[m], c.LeastGain = signing+serving/2, 1.25
+		default: // all turns wait for a slow link, and a new plan decodes again
 			c.Link[m], c.LeastGain = serving*gigabitCost/sendingCost, 2
 		}
 	}
@@ -137,9 +141,13 @@ func (r *Rank) leastOfHead(weights []float64) float64 {
 
 // isUnderestimated reports whether the head, to which an estimate has left all rows, needs so much more time for them that other
 // hosts pay after all. It has done a share of the stage with that usage. If so, later estimates begin with its cost.
+//
+// Turns lose a few seconds until a link proves slow. A long job can afford that, so it does not assume such a link.
 func (r *Rank) isUnderestimated(used rankstats.Usage, done float64) bool {
 	const leastSeconds, leastLeft, leastGain = 0.3, 2, 2
-	if min(used.AgeSeconds, used.CPUSeconds) < leastSeconds || done == 0 || used.AgeSeconds*(1-done)/done < leastLeft {
+	const longLeft, mostDecodedAgain = 20, 1.0 / 8
+	left := used.AgeSeconds * (1 - done) / done
+	if min(used.AgeSeconds, used.CPUSeconds) < leastSeconds || done == 0 || left < leastLeft {
 		return false
 	}
 	estimate, _ := r.costs()
@@ -147,7 +155,8 @@ func (r *Rank) isUnderestimated(used rankstats.Usage, done float64) bool {
 	if serial {
 		cost -= streamCost * inputSize(r.image)
 	}
-	if cost < leastGain*estimate {
+	r.triesLinks = serial && left > longLeft && done < mostDecodedAgain
+	if cost < leastGain*estimate && !r.triesLinks {
 		return false
 	}
 

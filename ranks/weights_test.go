@@ -91,3 +91,36 @@ func TestCostlyRowsLeaveTheHead(t *testing.T) {
 		}
 	}
 }
+
+// Sharing this PNG pays only on links that are faster than the first plan assumes.
+func TestOnlyLongJobsTryTheLinks(t *testing.T) {
+	var info raster.Info
+	info.Width, info.Height, info.Channels, info.Depth = 16384, 16384, 3, 8
+	job := Job{Recipe: recipe.Recipe{Ops: []string{"median:size=9"}, Format: "png"}}
+	image, err := job.Describe(info, raster.Reading{})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	const cpuSeconds = 8
+	for _, c := range []struct {
+		name          string
+		seconds, done float64
+		want          bool
+	}{
+		{"long", 60, 0.05, true},
+		{"short", 10, 0.05, false},
+		{"much to decode again", 60, 0.5, false},
+	} {
+		r := New(meter.Began, meter.Probe{})
+		r.world, r.job, r.image, r.plan.Readers = headOf(t, "abcdefgh"), job, image, make([]bool, 8)
+		r.plan.Readers[0], r.part.Image = true, image
+		if weights := r.estimateWeights(r.plan.Readers, true, 0); weights[1] > 0 {
+			t.Fatalf("the first weights are %v", weights)
+		}
+		used := rankstats.Usage{AgeSeconds: c.seconds * c.done, CPUSeconds: cpuSeconds * c.done}
+		if got := r.isUnderestimated(used, c.done); got != c.want {
+			t.Errorf("%s: plans again: %t", c.name, got)
+		}
+	}
+}

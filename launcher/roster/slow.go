@@ -51,8 +51,8 @@ func (r *Roster) watchSlowness(sample time.Duration) *control.Survey {
 		return &control.Survey{}
 	}
 
+	blameLinks(r.epoch.members, r.hosts.head) // first, since a host that waits for its link is no yardstick
 	usual := newYardstick(&r.seats, r.hosts.head)
-	blameLinks(r.epoch.members, r.hosts.head)
 	countWaits(r.epoch.members, sample, usual)
 	headIsLimit := r.seats.head.member.load.limitsAll()
 	anyIdles := onIdleHosts(ranks) != nil

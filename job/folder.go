@@ -13,6 +13,7 @@ import (
 	"halorun/internal/notice"
 	"halorun/internal/platform"
 	"halorun/internal/raster"
+	"halorun/internal/raster/links"
 	"halorun/internal/storage"
 	"halorun/job/listing"
 	"halorun/job/originals"
@@ -31,6 +32,9 @@ type folderJob struct {
 	// oldPages returns the records of the planes that an old version computed singly, by input.
 	oldPages func() map[string][]*folder.Record
 	former   formerPages
+	// readInParts has the files that a Python reader opens itself for pages or polygons, with their input's name. They
+	// are checked once at the end, since a check for each part would take quadratic time.
+	readInParts map[*links.Set]string
 }
 
 // begin implements prepared.
@@ -65,6 +69,11 @@ func (f *folderJob) compute(ctx context.Context) error {
 	if err = f.summarize(ctx, err); err != nil {
 		_, failed := f.listFailed(ctx, err)
 		return failed
+	}
+	for set, name := range f.readInParts {
+		if err := set.Check(ctx, f.Store); err != nil {
+			return &raster.InputError{Name: name, Err: err}
+		}
 	}
 	if len(f.tally.failures) > 0 && f.queue.needsRanks && f.record != nil { // the images may not be to blame
 		return checkDraft(ctx, f.Output, f.temp)
@@ -172,7 +181,7 @@ func (r *run) newFolderJob(ctx context.Context) (*folderJob, error) {
 			f.resultsFolder = r.Tables.Root
 		}
 	}
-	f.oldPages = sync.OnceValue(f.pagesByStack)
+	f.oldPages, f.readInParts = sync.OnceValue(f.pagesByStack), make(map[*links.Set]string)
 	f.sidecars = sidecars{store: r.Store, read: r.Read, listed: f.inputs.catalog.Saw}
 	if !f.inputs.streams { // files that stdin names may arrive after a listing
 		f.sidecars.folders = make(map[string]bool)
@@ -241,6 +250,9 @@ func (f *folderJob) take(ctx context.Context, q *queue, e *folder.Entry, name st
 		f.protect(ctx, q.listPass, e)
 		f.adoptPages(ctx, q.listPass, e)
 		q.add(e)
+		if e.Links != nil && e.Links.Behind != nil && !e.StandsForInput() {
+			f.readInParts[e.Links] = e.In
+		}
 	}
 	if err != nil && f.Many.FailFast && !q.streams {
 		return &listing.Clash{In: e.In, Why: failureReason(err)}

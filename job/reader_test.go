@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"halorun/internal/raster"
+	"halorun/internal/storage"
 	"halorun/internal/testutil/testfacts"
 	"halorun/internal/testutil/testsample"
 	"halorun/internal/worker"
@@ -73,5 +74,36 @@ func TestFilesBehindAReader(t *testing.T) {
 		if err != nil || string(got[max(0, len(got)-len(samples)):]) != samples {
 			t.Errorf("the result of %q is %q: %v", samples, got, err)
 		}
+	}
+}
+
+// Reading the last page changes the file that holds the samples.
+const changingReader = `import numpy
+class Array:
+    shape, dtype, axes = (3, 1, 4), numpy.dtype("u1"), "zyx"
+    def __init__(self, name):
+        self.files = [open(name).read()]
+    def __getitem__(self, at):
+        part = numpy.arange(12, dtype="u1").reshape(self.shape)[at]
+        if 11 in part:
+            open(self.files[0], "w").write("changed")
+        return part
+load = Array
+`
+
+func TestFilesBehindAReaderChangeAfterTheFirstPage(t *testing.T) {
+	testsample.Need(t, "python:numpy")
+	t.Cleanup(worker.StopReaders)
+	in, source := t.TempDir(), filepath.Join(t.TempDir(), "samples")
+	err := errors.Join(os.WriteFile(filepath.Join(in, "a.link"), []byte(source), 0o666), os.WriteFile(source, nil, 0o666))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	o := job.Request{Input: in, Output: t.TempDir(), Launch: launcher.Setup{Size: 1}, Many: &job.Many{Pages: true}}
+	o.Format, o.Threads = "npy", 1
+	o.Read.Reader = &worker.Reader{Name: "@/changing.py", Source: []byte(changingReader), Python: "/usr/bin/python3"}
+	if _, err := job.Run(t.Context(), o); !errors.Is(err, storage.ErrChanged) || !testfacts.States(err, "a.link", source) {
+		t.Errorf("the job ends with %v", err)
 	}
 }

@@ -13,10 +13,15 @@ import (
 )
 
 // djpegDamaged is djpeg for damaged files. It returns nil if even djpeg refuses the file.
-func djpegDamaged(t testing.TB, file []byte, env ...string) *testImage {
+func djpegDamaged(t testing.TB, file []byte) *testImage {
+	t.Helper()
+	return djpegWith(t, file, "int")
+}
+
+func djpegWith(t testing.TB, file []byte, dct string, env ...string) *testImage {
 	t.Helper()
 	testsample.Need(t, "djpeg")
-	c := exec.Command("djpeg", "-pnm")
+	c := exec.Command("djpeg", "-pnm", "-dct", dct)
 	c.Env = append(c.Environ(), env...)
 	c.Stdin = bytes.NewReader(file)
 	out, err := c.Output()
@@ -31,10 +36,13 @@ func djpegDamaged(t testing.TB, file []byte, env ...string) *testImage {
 }
 
 // overflows reports whether djpeg's plain code gives other samples than want, those of its vector code.
-// Damage has then made values overflow, and neither result is right.
+// Damage has then made values overflow, and neither result is right. Both may also wrap alike, and are
+// then far from what djpeg computes with floats.
 func overflows(t testing.TB, file []byte, want *testImage) bool {
 	t.Helper()
-	return !bytes.Equal(want.data, djpegDamaged(t, file, "JSIMD_FORCENONE=1").data)
+	isNear := func(a, b byte) bool { return max(a, b)-min(a, b) < 128 }
+	return !bytes.Equal(want.data, djpegWith(t, file, "int", "JSIMD_FORCENONE=1").data) ||
+		!slices.EqualFunc(want.data, djpegWith(t, file, "float").data, isNear)
 }
 
 // harms are ways to damage a file at an offset.

@@ -4,7 +4,8 @@ import "encoding/binary"
 
 // The inverse DCT is that of Loeffler, Ligtenberg and Moschytz (ICASSP 1989), in fixed-point
 // numbers of 13 bits, which libjpeg calls "islow". In damaged files, numbers may become too large.
-// They then wrap or saturate in the same places as in the vector code of libjpeg-turbo.
+// They then wrap or saturate in the same places as in the vector code of libjpeg-turbo, unless only an
+// AC coefficient in the first row is too large. Looking for that would slow down all files.
 const (
 	fix0298 = 2446
 	fix0390 = 3196

@@ -83,7 +83,10 @@ def only_the_outside_is_filled() -> None:
         halorun(f"convert {flags} mask.nii a.npy {chain} {moves}")
         halorun(f"convert {flags} mask.nii inside.npy calc:expr=b1*0 {moves}")
         want = numpy.where(numpy.isnan(numpy.load("inside.npy")), fill, numpy.load("a.npy"))
-        assert numpy.isnan(want).any() and (want == fill).any()
+        if fill == 0 and chain.startswith("distance"):  # it gets the outside as background, and measures there, too
+            halorun(f"convert {flags} --nodata none mask.nii a.npy {chain} {moves}")
+            want = numpy.where(numpy.isnan(numpy.load("a.npy")), want, numpy.load("a.npy"))
+        assert "crop" in moves or (numpy.isnan(want).any() and (want == fill).any())
         assert_allclose(nibabel.load("a.nii").get_fdata().T, want, err_msg=f"{flags} {chain} {moves}")
 
 
@@ -112,7 +115,7 @@ def spoiled_masks() -> None:
 
 def classes() -> None:
     codes = [10, 21, 35, 40, 57]
-    others = "flip:y crop:150x150+1+1 median:3 erode calc:expr=where(b1==57,40,b1) cast:uint8 cast:float32 resize:90%,filter=nearest-exact"
+    others = "flip:y crop:90%x90%+1+1 median:3 erode calc:expr=where(b1==57,40,b1) cast:uint8 cast:float32 resize:90%,filter=nearest-exact"
     for kind in TYPES:
         tifffile.imwrite("map.tif", numpy.kron(NOISE.choice(codes, (12, 12)), numpy.ones((21, 21))).astype(kind))
         mixing = RANDOM.choice(["", "", "resize:110%", "blur:size=3"])

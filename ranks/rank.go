@@ -39,7 +39,7 @@ type Rank struct {
 
 	speeds       plan.Measured // on the head
 	measuredCost float64       // on the head: see isUnderestimated
-	triesLinks   bool          // likewise
+	triesLinks   bool          // on the head: estimates for tiles in turn assume fast links
 
 	// For the present part:
 	part      compute.Part

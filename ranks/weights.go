@@ -29,6 +29,8 @@ const (
 	unknownFactor = 16 // by which user code is assumed to raise the cost of computing
 	// All hosts get rows of a job whose serving takes less, even if that does not pay.
 	slightCost = 500e6
+
+	leastTriedGain = 1.25 // the speed-up for which a long job tries its links
 )
 
 // costs estimates what all rows of the image cost: on any member, and on the head for a member that lacks the files.
@@ -106,8 +108,8 @@ func (r *Rank) estimateWeights(readers []bool, serial bool, link float64) []floa
 		c.Optional[m] = r.knowsCosts() && serving > slightCost && head < r.world.Staying() && !r.world.BesideHead(m)
 		switch {
 		case !c.Optional[m] || !serial:
-		case r.triesLinks: // at best, the long messages of rows cost half as much
-			c.Serving[m], c.LeastGain = signing+serving/2, 1.25
+		case r.triesLinks: // on fast links, sending whole rows costs half of sendingCost
+			c.Serving[m], c.LeastGain = signing+serving/2, leastTriedGain
 		default: // all turns wait for a slow link, and a new plan decodes again
 			c.Link[m], c.LeastGain = serving*gigabitCost/sendingCost, 2
 		}
@@ -142,7 +144,7 @@ func (r *Rank) leastOfHead(weights []float64) float64 {
 // isUnderestimated reports whether the head, to which an estimate has left all rows, needs so much more time for them that other
 // hosts pay after all. It has done a share of the stage with that usage. If so, later estimates begin with its cost.
 //
-// Turns lose a few seconds until a link proves slow. A long job can afford that, so it does not assume such a link.
+// A long job assumes fast links. It can afford the few seconds that are lost if one proves slow.
 func (r *Rank) isUnderestimated(used rankstats.Usage, done float64) bool {
 	const leastSeconds, leastLeft, leastGain = 0.3, 2, 2
 	const longLeft, mostDecodedAgain = 20, 1.0 / 8
@@ -156,11 +158,12 @@ func (r *Rank) isUnderestimated(used rankstats.Usage, done float64) bool {
 		cost -= streamCost * inputSize(r.image)
 	}
 	r.triesLinks = serial && left > longLeft && done < mostDecodedAgain
-	if cost < leastGain*estimate && !r.triesLinks {
+	if cost >= leastGain*estimate {
+		r.measuredCost = cost
+	} else if !r.triesLinks {
 		return false
 	}
 
-	r.measuredCost = cost
 	weights := r.estimateWeights(r.plan.Readers, serial, 0)
 	weights[r.job.Head] = 0
 	return slices.Max(weights) > 0

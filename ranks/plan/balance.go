@@ -171,8 +171,11 @@ func concentrate(weights []float64, members []Pace, head int, units float64) {
 	}
 
 	// Rows that a member has only received count as done, so it can seem many times faster than it is.
-	// If the head computes, its speed is the limit of that estimate.
-	speed := min(fedSpeed(members), cmp.Or(weights[head], math.Inf(1)))
+	// If the head computes without waiting, its speed is the limit of that estimate.
+	speed := fedSpeed(members)
+	if weights[head] > 0 && !members[head].IsStarved() {
+		speed = min(speed, weights[head])
+	}
 	needed := max(1, math.Floor(units*pool/all/leastUnits), math.Ceil(reserve*pool/speed))
 	if !(needed < float64(len(starved))) {
 		return

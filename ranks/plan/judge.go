@@ -107,7 +107,7 @@ func (j *Judge) corrected(member int, p Pace) Pace {
 	case j.Remote == nil:
 		p.Starved = 0
 	case !j.Remote[member]: // it only waits for the halo of its last tile, which a slow link may hold up
-		ahead := min(j.few(), p.Done+p.Left/2) // rows that are only decoded count half
+		ahead := min(j.few(), p.Done+p.Left/2) // its start counts as much as its finished rows, and decoded rows half
 		if p.Left <= max(2*int64(stage.TileRows), j.few()/2) && p.Done > 0 && p.IsStarved() {
 			p.Left = 0
 		}

@@ -116,8 +116,20 @@ func TestNoHostIsThoughtFasterThanTheHead(t *testing.T) {
 	}
 }
 
+// A head that only serves, or that waits for a store, says nothing about the speed of processors.
+func TestOnlyAComputingHeadLimitsTheOthersSpeed(t *testing.T) {
+	starved := Pace{Done: 10, Left: 500, Busy: 10 * time.Second, Starved: 9900 * time.Millisecond}
+	for weight, head := range map[float64]Pace{0: {}, 1: starved} {
+		weights := []float64{weight, 1, 1, 1}
+		concentrate(weights, []Pace{head, starved, starved, starved}, 0, 10)
+		if slices.Max(weights) != weight+3 {
+			t.Errorf("head of weight %v: no host has all rows: %v", weight, weights)
+		}
+	}
+}
+
 // A chunk row of a stack can have more rows than the head's whole share.
-func TestHeadDecodesAheadOnlyWithinItsRows(t *testing.T) {
+func TestHeadIsCreditedWithAtMostItsOwnShare(t *testing.T) {
 	j := Judge{Remote: remote(2), Plan: Plan{Stages: []Stage{{TileRows: 10, ChunkRows: 1000}}}}
 	for name, c := range map[string]struct {
 		done, left int64

@@ -3,9 +3,12 @@ package job
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path"
+	"slices"
 	"strings"
 	"sync"
 
@@ -19,6 +22,7 @@ import (
 	"halorun/job/originals"
 	"halorun/kernels"
 	"halorun/launcher/observe/messages"
+	"halorun/ranks"
 	"halorun/ranks/folder"
 	"halorun/ranks/sink"
 )
@@ -32,9 +36,9 @@ type folderJob struct {
 	// oldPages returns the records of the planes that an old version computed singly, by input.
 	oldPages func() map[string][]*folder.Record
 	former   formerPages
-	// readInParts has the files that a Python reader opens itself for pages or polygons, with their input's name. They
-	// are checked once at the end, since a check for each part would take quadratic time.
-	readInParts map[*links.Set]string
+	// readInParts has by input the files that a Python reader opens for its pages or polygons.
+	// They are checked once at the end, since a check for each part would take quadratic time.
+	readInParts map[string]*links.Set
 }
 
 // begin implements prepared.
@@ -63,6 +67,9 @@ func (f *folderJob) begin(ctx context.Context) (_ context.Context, err error) {
 // compute implements prepared. The ranks commit each image themselves.
 func (f *folderJob) compute(ctx context.Context) error {
 	err := f.runRanks(ctx)
+	if err == nil {
+		err = f.checkReadInParts(ctx)
+	}
 	if err == nil && f.ranks != nil {
 		err = f.committer.beginCommit(ctx)
 	}
@@ -70,13 +77,21 @@ func (f *folderJob) compute(ctx context.Context) error {
 		_, failed := f.listFailed(ctx, err)
 		return failed
 	}
-	for set, name := range f.readInParts {
-		if err := set.Check(ctx, f.Store); err != nil {
-			return &raster.InputError{Name: name, Err: err}
-		}
-	}
 	if len(f.tally.failures) > 0 && f.queue.needsRanks && f.record != nil { // the images may not be to blame
 		return checkDraft(ctx, f.Output, f.temp)
+	}
+	return nil
+}
+
+func (f *folderJob) checkReadInParts(ctx context.Context) error {
+	for _, name := range slices.Sorted(maps.Keys(f.readInParts)) {
+		err := f.readInParts[name].Check(ctx, f.Store)
+		if errors.Is(err, links.ErrChanged) {
+			err = notice.Because(ranks.ErrTwoVersions, "its results may mix old and new data: %v", err)
+		}
+		if err != nil {
+			return &raster.InputError{Name: name, Err: err}
+		}
 	}
 	return nil
 }
@@ -181,7 +196,7 @@ func (r *run) newFolderJob(ctx context.Context) (*folderJob, error) {
 			f.resultsFolder = r.Tables.Root
 		}
 	}
-	f.oldPages, f.readInParts = sync.OnceValue(f.pagesByStack), make(map[*links.Set]string)
+	f.oldPages, f.readInParts = sync.OnceValue(f.pagesByStack), make(map[string]*links.Set)
 	f.sidecars = sidecars{store: r.Store, read: r.Read, listed: f.inputs.catalog.Saw}
 	if !f.inputs.streams { // files that stdin names may arrive after a listing
 		f.sidecars.folders = make(map[string]bool)
@@ -251,7 +266,7 @@ func (f *folderJob) take(ctx context.Context, q *queue, e *folder.Entry, name st
 		f.adoptPages(ctx, q.listPass, e)
 		q.add(e)
 		if e.Links != nil && e.Links.Behind != nil && !e.StandsForInput() {
-			f.readInParts[e.Links] = e.In
+			f.readInParts[e.In] = e.Links
 		}
 	}
 	if err != nil && f.Many.FailFast && !q.streams {

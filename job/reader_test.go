@@ -7,12 +7,12 @@ import (
 	"testing"
 
 	"halorun/internal/raster"
-	"halorun/internal/storage"
 	"halorun/internal/testutil/testfacts"
 	"halorun/internal/testutil/testsample"
 	"halorun/internal/worker"
 	"halorun/job"
 	"halorun/launcher"
+	"halorun/ranks"
 )
 
 // A file has the path of another, whose bytes are the samples.
@@ -103,7 +103,7 @@ func TestFilesBehindAReaderChangeAfterTheFirstPage(t *testing.T) {
 	o := job.Request{Input: in, Output: t.TempDir(), Launch: launcher.Setup{Size: 1}, Many: &job.Many{Pages: true}}
 	o.Format, o.Threads = "npy", 1
 	o.Read.Reader = &worker.Reader{Name: "@/changing.py", Source: []byte(changingReader), Python: "/usr/bin/python3"}
-	if _, err := job.Run(t.Context(), o); !errors.Is(err, storage.ErrChanged) || !testfacts.States(err, "a.link", source) {
+	if _, err := job.Run(t.Context(), o); !errors.Is(err, ranks.ErrTwoVersions) || !testfacts.States(err, "a.link", source) {
 		t.Errorf("the job ends with %v", err)
 	}
 }

@@ -51,7 +51,8 @@ func (r *Roster) watchSlowness(sample time.Duration) *control.Survey {
 		return &control.Survey{}
 	}
 
-	blameLinks(r.epoch.members, r.hosts.head) // first, since a host that waits for its link is no yardstick
+	// Blame links first, or a host that waits for its link counts as idle and sets the usual rate.
+	blameLinks(r.epoch.members, r.hosts.head)
 	usual := newYardstick(&r.seats, r.hosts.head)
 	countWaits(r.epoch.members, sample, usual)
 	headIsLimit := r.seats.head.member.load.limitsAll()

@@ -61,7 +61,7 @@ func (run *Run) addCPU(r *job.Report) {
 		run.decoded += float64(rank.DecodedPixels)
 		on[rank.Host] += rank.CPUSeconds
 	}
-	run.Limit, run.LimitHost = r.Limit, r.LimitHost
+	run.Limit, run.LimitHost, run.spread = r.Limit, r.LimitHost, len(on) > 1
 	run.idleCode = r.IdleCodeSeconds()
 	for _, h := range r.Hosts {
 		run.busy += h.BusySeconds * float64(max(1, h.Threads))

@@ -97,3 +97,16 @@ func TestCount(t *testing.T) {
 		}
 	}
 }
+
+func TestNoteIfTheHeadKeepsAllRows(t *testing.T) {
+	for _, c := range []struct {
+		imbalance    float64
+		spread, want bool
+	}{{2, true, true}, {0.3, true, false}, {2, false, false}} {
+		p := Point{Imbalance: c.imbalance, typical: Run{spread: c.spread}}
+		p.Ranks = 3
+		if notes := (&Study{Points: []Point{p}}).gains().Notes; (len(notes) > 0) != c.want {
+			t.Errorf("%+v: the notes are %q", c, notes)
+		}
+	}
+}

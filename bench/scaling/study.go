@@ -129,6 +129,7 @@ type Run struct {
 	serving        float64 // CPU seconds of the head beyond those for its own rows
 	disk           float64 // seconds that the head waited for its disk
 	rawBytes       float64 // that decoding INPUT on the head adds to what it sends
+	spread         bool    // the ranks were on several hosts
 	steps, slowest Steps
 	mostBytes      int64
 	fileBytes      int64 // of INPUT and OUTPUT

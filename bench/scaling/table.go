@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 
 	"halorun/bench"
@@ -150,7 +151,16 @@ func (s *Study) gains() Table {
 	if s.Base > 1 {
 		t.Notes = append(t.Notes, fmt.Sprintf("speed-up, efficiency and serial fraction are relative to %d ranks", s.Base))
 	}
+	if slices.ContainsFunc(s.Points, Point.hasOneWorker) {
+		t.Notes = append(t.Notes, "one rank computed nearly all rows, and the others' wait counts as halo: "+
+			"the head keeps rows that cost more to send than to compute")
+	}
 	return s.noteCrowded(t)
+}
+
+// hasOneWorker reports whether one of several ranks on several hosts has done nearly all computing.
+func (p Point) hasOneWorker() bool {
+	return p.Ranks > 1 && p.Imbalance+1 > 0.95*float64(p.Ranks) && p.typical.spread
 }
 
 func (s *Study) ceilings() Table {

@@ -36,17 +36,9 @@ func clean(path string) (string, error) {
 	}
 	var reached, lexical string
 	for part := range strings.SplitAfterSeq(path, "/") {
-		next := filepath.Join(reached, part)
-		if filepath.Clean(part) == ".." {
-			if target, err := os.Readlink(reached); err == nil {
-				if _, err := os.Stat(reached + "/.."); err != nil { // also for a circle of links
-					return "", err
-				}
-				if !filepath.IsAbs(target) {
-					target = next + "/" + target
-				}
-				next = Clean(target + "/..")
-			}
+		next, err := follow(reached, part)
+		if err != nil {
+			return "", err
 		}
 
 		// Stored records have the lexical spelling, so it stays wherever it is right.
@@ -54,6 +46,30 @@ func clean(path string) (string, error) {
 		if reached != lexical && isSameFolder(reached, lexical) {
 			reached = lexical
 		}
+	}
+	return reached, nil
+}
+
+// follow returns where a path leads from a folder. It expands only the links that ".." leaves.
+func follow(reached, path string) (string, error) {
+	for part := range strings.SplitAfterSeq(path, "/") {
+		next := filepath.Join(reached, part)
+		if filepath.Clean(part) != ".." {
+			reached = next
+			continue
+		}
+		if target, err := os.Readlink(reached); err == nil {
+			if _, err := os.Stat(reached + "/.."); err != nil { // also for a circle of links
+				return "", err
+			}
+			if filepath.IsAbs(target) {
+				next = ""
+			}
+			if next, err = follow(next, target+"/.."); err != nil {
+				return "", err
+			}
+		}
+		reached = next
 	}
 	return reached, nil
 }

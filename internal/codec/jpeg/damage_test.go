@@ -13,9 +13,9 @@ import (
 )
 
 // djpegDamaged is djpeg for damaged files. It returns nil if even djpeg refuses the file.
-func djpegDamaged(t testing.TB, file []byte) *testImage {
+func djpegDamaged(t testing.TB, file []byte, env ...string) *testImage {
 	t.Helper()
-	return djpegWith(t, file, "int")
+	return djpegWith(t, file, "int", env...)
 }
 
 func djpegWith(t testing.TB, file []byte, dct string, env ...string) *testImage {
@@ -36,13 +36,28 @@ func djpegWith(t testing.TB, file []byte, dct string, env ...string) *testImage 
 }
 
 // overflows reports whether djpeg's plain code gives other samples than want, those of its vector code.
-// Damage has then made values overflow, and neither result is right. Both may also wrap alike, and are
-// then far from what djpeg computes with floats.
+// Damage has then made values overflow, and neither result is right.
 func overflows(t testing.TB, file []byte, want *testImage) bool {
 	t.Helper()
-	isNear := func(a, b byte) bool { return max(a, b)-min(a, b) < 128 }
-	return !bytes.Equal(want.data, djpegWith(t, file, "int", "JSIMD_FORCENONE=1").data) ||
-		!slices.EqualFunc(want.data, djpegWith(t, file, "float").data, isNear)
+	return !bytes.Equal(want.data, djpegDamaged(t, file, "JSIMD_FORCENONE=1").data)
+}
+
+// acceptWrapped replaces the samples of want by those of got near a sample that is far from the result
+// of djpeg's float transform. There both of its integer transforms have wrapped around.
+func acceptWrapped(t testing.TB, file []byte, want, got *testImage) {
+	t.Helper()
+	const reach = 17 // an MCU, and a pixel for upsampling
+	floats, before := djpegWith(t, file, "float").data, slices.Clone(want.data)
+	for i, v := range before {
+		if max(v, floats[i])-min(v, floats[i]) < 128 {
+			continue
+		}
+		x, y := i/want.channels%want.width, i/want.channels/want.width
+		from, to := max(0, x-reach)*want.channels, min(want.width, x+reach)*want.channels
+		for row := max(0, y-reach); row < min(want.height, y+reach); row++ {
+			copy(want.rows()[row][from:to], got.rows()[row][from:to])
+		}
+	}
 }
 
 // harms are ways to damage a file at an offset.
@@ -92,6 +107,8 @@ func TestDamagedAsDjpeg(t *testing.T) {
 		}
 		if !bytes.Equal(got.data, want.data) && overflows(t, file, want) {
 			want = got
+		} else if !bytes.Equal(got.data, want.data) {
+			acceptWrapped(t, file, want, got)
 		}
 		same(t, fmt.Sprint(harm, args), got, want)
 		parts := newImage(m.Width, m.Height, m.Channels)

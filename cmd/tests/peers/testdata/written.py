@@ -78,15 +78,17 @@ def only_the_outside_is_filled() -> None:
         save("mask.nii", ball.astype(RANDOM.choice(TYPES)))
         fill = RANDOM.choice([0, 0, 7, 100])
         flags = "--reslice RAS,2mm --with-filter nearest" + f" --nodata {fill}" * (fill != 0)
-        moves = some("flip:x flip:z transpose crop:30x9+2+1")
+        moves = some("flip:x flip:z transpose crop:30x24+2+1")
         halorun(f"convert {flags} mask.nii a.nii {chain} {moves}")
         halorun(f"convert {flags} mask.nii a.npy {chain} {moves}")
         halorun(f"convert {flags} mask.nii inside.npy calc:expr=b1*0 {moves}")
-        want = numpy.where(numpy.isnan(numpy.load("inside.npy")), fill, numpy.load("a.npy"))
+        outside = numpy.isnan(numpy.load("inside.npy"))
+        want = numpy.where(outside, fill, numpy.load("a.npy"))
         if fill == 0 and chain.startswith("distance"):  # it gets the outside as background, and measures there, too
             halorun(f"convert {flags} --nodata none mask.nii a.npy {chain} {moves}")
-            want = numpy.where(numpy.isnan(numpy.load("a.npy")), want, numpy.load("a.npy"))
-        assert "crop" in moves or (numpy.isnan(want).any() and (want == fill).any())
+            measured = numpy.load("a.npy")
+            want = numpy.where(outside & ~numpy.isnan(measured), measured, want)
+        assert numpy.isnan(want).any() and (want == fill).any()
         assert_allclose(nibabel.load("a.nii").get_fdata().T, want, err_msg=f"{flags} {chain} {moves}")
 
 

@@ -68,7 +68,7 @@ func (f *folderJob) begin(ctx context.Context) (_ context.Context, err error) {
 func (f *folderJob) compute(ctx context.Context) error {
 	err := f.runRanks(ctx)
 	if err == nil {
-		err = f.checkReadInParts(ctx)
+		err = checkReadInParts(ctx, f.Store, f.readInParts)
 	}
 	if err == nil && f.ranks != nil {
 		err = f.committer.beginCommit(ctx)
@@ -83,9 +83,9 @@ func (f *folderJob) compute(ctx context.Context) error {
 	return nil
 }
 
-func (f *folderJob) checkReadInParts(ctx context.Context) error {
-	for _, name := range slices.Sorted(maps.Keys(f.readInParts)) {
-		err := f.readInParts[name].Check(ctx, f.Store)
+func checkReadInParts(ctx context.Context, store storage.Store, sets map[string]*links.Set) error {
+	for _, name := range slices.Sorted(maps.Keys(sets)) {
+		err := sets[name].Check(ctx, store)
 		if errors.Is(err, links.ErrChanged) {
 			err = notice.Because(ranks.ErrTwoVersions, "its results may mix old and new data: %v", err)
 		}

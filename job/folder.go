@@ -83,13 +83,15 @@ func (f *folderJob) compute(ctx context.Context) error {
 	return nil
 }
 
+// checkReadInParts returns an error if files have changed. Users may move finished inputs away, since a
+// reader would have failed without them.
 func checkReadInParts(ctx context.Context, store storage.Store, sets map[string]*links.Set) error {
 	for _, name := range slices.Sorted(maps.Keys(sets)) {
 		err := sets[name].Check(ctx, store)
 		if errors.Is(err, links.ErrChanged) {
 			err = notice.Because(ranks.ErrTwoVersions, "its results may mix old and new data: %v", err)
 		}
-		if err != nil {
+		if err != nil && !errors.Is(err, storage.ErrUnseen) {
 			return &raster.InputError{Name: name, Err: err}
 		}
 	}

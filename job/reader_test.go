@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"halorun/internal/raster"
@@ -77,16 +78,16 @@ func TestFilesBehindAReader(t *testing.T) {
 	}
 }
 
-// Reading the last page changes the file that holds the samples.
-const changingReader = `import numpy
+// Reading the last page runs a statement on path, the file that holds the samples.
+const changingReader = `import numpy, os
 class Array:
     shape, dtype, axes = (3, 1, 4), numpy.dtype("u1"), "zyx"
     def __init__(self, name):
         self.files = [open(name).read()]
     def __getitem__(self, at):
-        part = numpy.arange(12, dtype="u1").reshape(self.shape)[at]
-        if 11 in part:
-            open(self.files[0], "w").write("changed")
+        path, part = self.files[0], numpy.arange(12, dtype="u1").reshape(self.shape)[at]
+        if 11 in part and os.path.exists(path):
+            STATEMENT
         return part
 load = Array
 `
@@ -94,16 +95,26 @@ load = Array
 func TestFilesBehindAReaderChangeAfterTheFirstPage(t *testing.T) {
 	testsample.Need(t, "python:numpy")
 	t.Cleanup(worker.StopReaders)
-	in, source := t.TempDir(), filepath.Join(t.TempDir(), "samples")
-	err := errors.Join(os.WriteFile(filepath.Join(in, "a.link"), []byte(source), 0o666), os.WriteFile(source, nil, 0o666))
-	if err != nil {
-		t.Fatal(err)
+	run := func(name, statement string) (source string, _ error) {
+		in, source := t.TempDir(), filepath.Join(t.TempDir(), "samples")
+		err := errors.Join(os.WriteFile(filepath.Join(in, "a.link"), []byte(source), 0o666), os.WriteFile(source, nil, 0o666))
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		o := job.Request{Input: in, Output: t.TempDir(), Launch: launcher.Setup{Size: 1}, Many: &job.Many{Pages: true}}
+		o.Format, o.Threads = "npy", 1
+		code := strings.Replace(changingReader, "STATEMENT", statement, 1)
+		o.Read.Reader = &worker.Reader{Name: name, Source: []byte(code), Python: "/usr/bin/python3"}
+		_, err = job.Run(t.Context(), o)
+		return source, err
 	}
 
-	o := job.Request{Input: in, Output: t.TempDir(), Launch: launcher.Setup{Size: 1}, Many: &job.Many{Pages: true}}
-	o.Format, o.Threads = "npy", 1
-	o.Read.Reader = &worker.Reader{Name: "@/changing.py", Source: []byte(changingReader), Python: "/usr/bin/python3"}
-	if _, err := job.Run(t.Context(), o); !errors.Is(err, ranks.ErrTwoVersions) || !testfacts.States(err, "a.link", source) {
-		t.Errorf("the job ends with %v", err)
+	source, err := run("@/changing.py", `open(path, "w").write("changed")`)
+	if !errors.Is(err, ranks.ErrTwoVersions) || !testfacts.States(err, "a.link", source) {
+		t.Errorf("with a changed file, the job ends with %v", err)
+	}
+	if _, err := run("@/removing.py", "os.remove(path)"); err != nil {
+		t.Errorf("with a file that is removed after its use, the job ends with %v", err)
 	}
 }

@@ -154,6 +154,7 @@ func TestSearchOfHelp(t *testing.T) {
 		"signed distance": "b1-inner", "hausdorff": "halorun measure", "sieve": "min-area", "flat field": "f=flat.tif", "color negative": "invert",
 		"scatter": "glossary.md", "fault tolerance": "failures.md", "upload": "az://", "snakemake": "scripts.md", "own kernel": "conv:",
 		"feature extraction": "halorun measure", "object recognition": "python:",
+		"guide": "guide.md", "exit status": "reports.md", "out of memory": "troubleshooting.md", "straggler": "glossary.md",
 		"gdal2tiles": "--format xyz", "largest object": "largest=", "fill holes": "edge=drop", "tissue cores": "--patches fields", "clip fields": "--patches fields",
 	} {
 		for _, command := range []string{"help", "ops"} {

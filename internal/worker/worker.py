@@ -631,7 +631,10 @@ def explain(error: BaseException, path: str, can_send: bool) -> str:
     """Returns a line with the reason, and then the traceback without the frames of this script."""
     if isinstance(error, Refusal):
         return str(error)
-    report = traceback.TracebackException.from_exception(error)
+    try:
+        report = traceback.TracebackException.from_exception(error)
+    except Exception:  # noqa: BLE001 (Python 3.15 imports the package of a missing module again, which may fail again)
+        report = traceback.TracebackException(type(error), Exception(error), error.__traceback__)
     built_in = any(frame.filename.startswith("<halorun>/") for frame in report.stack)  # a reader that the user cannot change
     report.stack[:] = [frame for frame in report.stack if frame.filename != "<halorun>" and not built_in]
     reason = f"{type(error).__name__}: {report}".strip().split("\n")[0].rstrip(": ")[:MAX_REASON]

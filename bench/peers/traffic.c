@@ -18,8 +18,20 @@ extern char ompi_mpi_comm_world[], ompi_mpi_double[], ompi_mpi_op_sum[], ompi_mp
 #define MPI_MAX ompi_mpi_op_max
 #define MPI_IN_PLACE ((void *)1)
 #define MPI_STATUS_IGNORE NULL
-int MPI_Init(), MPI_Finalize(), MPI_Abort(), MPI_Comm_rank(), MPI_Comm_size(), MPI_Send(), MPI_Recv(),
-	MPI_Sendrecv(), MPI_Barrier(), MPI_Bcast(), MPI_Scatter(), MPI_Gather(), MPI_Allreduce();
+typedef void *handle; // a communicator, a datatype or an operation
+int MPI_Init(int *, char ***);
+int MPI_Finalize(void);
+int MPI_Abort(handle, int);
+int MPI_Comm_rank(handle, int *);
+int MPI_Comm_size(handle, int *);
+int MPI_Send(const void *, int, handle, int, int, handle);
+int MPI_Recv(void *, int, handle, int, int, handle, void *);
+int MPI_Sendrecv(const void *, int, handle, int, int, void *, int, handle, int, int, handle, void *);
+int MPI_Barrier(handle);
+int MPI_Bcast(void *, int, handle, int, handle);
+int MPI_Scatter(const void *, int, handle, void *, int, handle, int, handle);
+int MPI_Gather(const void *, int, handle, void *, int, handle, int, handle);
+int MPI_Allreduce(const void *, void *, int, handle, handle, handle);
 double MPI_Wtime(void);
 #endif
 

@@ -1,9 +1,7 @@
 package ranks
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -54,6 +52,8 @@ const (
 	maxMessageRows  = 4096
 )
 
+func rowsOfMessage(rowBytes int) int { return min(max(1, rowMessageBytes/rowBytes), maxMessageRows) }
+
 // openReaders starts sending and receiving the rows of a stage's input. It returns a reader for
 // each of this rank's threads.
 func (r *Rank) openReaders(ctx context.Context, g *errgroup.Group, part compute.Part, stage int, planned plan.Stage, s supply) []*threadReader {
@@ -69,7 +69,7 @@ func (r *Rank) openReaders(ctx context.Context, g *errgroup.Group, part compute.
 		s.reads = readsOf(part, stage, planned)
 	}
 	rowBytes := s.rowBytes
-	messageRows := min(max(1, rowMessageBytes/rowBytes), maxMessageRows)
+	messageRows := rowsOfMessage(rowBytes)
 	firstRows := messageRows
 	if r.world.Spread() {
 		firstRows = max(1, messageRows/16)
@@ -185,72 +185,6 @@ func (s *supply) wantedOf(member int) (all [][]kernels.Rows) {
 		all = append(all, rowset.Set(reads).And(s.owned[member]))
 	}
 	return all
-}
-
-// bufferedReader returns a reader for the runs of rows in all, in their order. A goroutine calls
-// fetch to fill the rows of all[i]: up to two runs in advance if ahead is set, and otherwise on demand.
-func bufferedReader(ctx context.Context, g *errgroup.Group, all []kernels.Rows, rowBytes int, ahead bool, fetch func(i int, rows [][]byte) error) kernels.Reader {
-	type message struct {
-		at   kernels.Rows
-		rows [][]byte
-	}
-	ready, free := make(chan message, 1), make(chan [][]byte, 2)
-	highest := 0
-	for _, c := range all {
-		highest = max(highest, c.Len())
-	}
-	current := message{rows: rowbuf.New(highest, rowBytes)}
-	if ahead {
-		free <- rowbuf.New(highest, rowBytes)
-		free <- current.rows
-		current.rows = nil
-	}
-	var failed error // written before ready is closed
-	g.Go(func() error {
-		defer close(ready)
-		for i, c := range all {
-			var rows [][]byte
-			select {
-			case rows = <-free:
-			case <-ctx.Done():
-				return context.Cause(ctx)
-			}
-			if failed = fetch(i, rows[:c.Len()]); failed != nil {
-				return failed
-			}
-			select {
-			case ready <- message{c, rows}:
-			case <-ctx.Done():
-				return context.Cause(ctx)
-			}
-		}
-		return nil
-	})
-	next := 0 // the first row of current that is left; a later message may have earlier ones again
-	return func(y int, dst [][]byte) error {
-		for len(dst) > 0 {
-			if y >= current.at.Hi || y < next {
-				if current.rows != nil {
-					free <- current.rows
-				}
-				var ok bool
-				if current, ok = <-ready; !ok {
-					// Fetching has ended early. Return its error first, because ctx may not have
-					// ended yet. If there is no error, the plan lacks rows, which must not look
-					// like success.
-					return cmp.Or(failed, context.Cause(ctx), fmt.Errorf("row %d was not sent", y))
-				}
-				next = current.at.Lo
-				continue
-			}
-			n := min(len(dst), current.at.Hi-y)
-			for i, row := range dst[:n] {
-				copy(row, current.rows[y+i-current.at.Lo])
-			}
-			y, next, dst = y+n, y+n, dst[n:]
-		}
-		return nil
-	}
 }
 
 // placements returns the rank of every run, in the form that package comm needs.

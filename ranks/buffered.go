@@ -1,0 +1,86 @@
+package ranks
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
+
+	"halorun/internal/rowbuf"
+	"halorun/internal/rowset"
+	"halorun/kernels"
+)
+
+// bufferedReader returns a reader for the messages in all, in their order. A goroutine calls fetch to fill the rows of all[i]:
+// in advance if ahead is set, and otherwise on demand. The buffer has room for two full messages, and so for many short ones.
+// A halo then arrives while the rows above it are computed.
+func bufferedReader(ctx context.Context, g *errgroup.Group, all []kernels.Rows, rowBytes int, ahead bool, fetch func(i int, rows [][]byte) error) kernels.Reader {
+	type message struct {
+		at   kernels.Rows
+		rows [][]byte
+		room int64 // the rows of the buffer that it takes
+	}
+	size, least := longest(all), 0 // least is the room that any message takes
+	if ahead {
+		size = 2 * max(size, min(longest(rowset.Union(all)), rowsOfMessage(rowBytes)))
+	} else {
+		least = size
+	}
+	ring := slices.Repeat(rowbuf.New(size, rowBytes), 2) // twice, so that a message may wrap around
+	ready, room := make(chan message, min(size, len(all))), semaphore.NewWeighted(int64(size))
+	current := message{room: int64(least)}
+	room.TryAcquire(current.room)
+
+	var failed error // written before ready is closed
+	g.Go(func() error {
+		defer close(ready)
+		at := 0
+		for i, c := range all {
+			m := message{c, ring[at:][:c.Len()], int64(max(least, c.Len()))}
+			if room.Acquire(ctx, m.room) != nil {
+				return context.Cause(ctx)
+			}
+			if failed = fetch(i, m.rows); failed != nil {
+				return failed
+			}
+			ready <- m
+			at = (at + c.Len()) % size
+		}
+		return nil
+	})
+
+	next := 0 // the first row of current that is left; a later message may have earlier ones again
+	return func(y int, dst [][]byte) error {
+		for len(dst) > 0 {
+			if y >= current.at.Hi || y < next {
+				room.Release(current.room)
+				var ok bool
+				if current, ok = <-ready; !ok {
+					// Fetching has ended early. Return its error first, because ctx may not have
+					// ended yet. If there is no error, the plan lacks rows, which must not look
+					// like success.
+					return cmp.Or(failed, context.Cause(ctx), fmt.Errorf("row %d was not sent", y))
+				}
+				next = current.at.Lo
+				continue
+			}
+			n := min(len(dst), current.at.Hi-y)
+			for i, row := range dst[:n] {
+				copy(row, current.rows[y+i-current.at.Lo])
+			}
+			y, next, dst = y+n, y+n, dst[n:]
+		}
+		return nil
+	}
+}
+
+// longest returns the length of the longest run.
+func longest(runs []kernels.Rows) (rows int) {
+	for _, run := range runs {
+		rows = max(rows, run.Len())
+	}
+	return rows
+}

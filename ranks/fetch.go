@@ -67,6 +67,7 @@ func (i *input) share(ctx context.Context, fetchers []int, work func(context.Con
 func (i *input) awaitHeaders(ctx context.Context, fetchers []int, tag comm.Tag) {
 	ctx, cancel := context.WithTimeoutCause(ctx, 300*time.Millisecond, comm.ErrWithdrawn)
 	defer cancel()
+	defer i.meter.Starved.Start()()
 	for _, rank := range fetchers {
 		if _, err := i.world.Recv(ctx, rank, tag); err != nil { // serveInput reports a lost rank
 			i.world.Discard(tag, tag)
@@ -177,7 +178,8 @@ func (i *input) fetchInput(ctx context.Context, from links.Head, fail func(error
 		}
 		return f, err
 	}
-	file := i.recent.Over(from.Store.OpenKnown(i.info()), from.Budget/2)
+	// A new plan begins with the chunk row in use, which is older than all that was read ahead.
+	file := i.recent.Over(from.Store.OpenKnown(i.info()), from.Budget)
 	requests := observed{Object: file, fail: func(err error) { fail(fmt.Errorf("fetch %s: %w", in.Name, err)) }}
 	var o storage.Object = storage.ReadAhead(ctx, requests, size, int64(from.Budget))
 	if !i.timesRequests() {

@@ -107,16 +107,19 @@ func (j *Judge) corrected(member int, p Pace) Pace {
 	case j.Remote == nil:
 		p.Starved = 0
 	case !j.Remote[member]: // it only waits for the halo of its last tile, which a slow link may hold up
-		ahead := min(j.few(), p.Done+p.Left/2) // its start counts as much as its finished rows, and decoded rows half
+		ahead := min(j.few(), p.Left) / 2 // decoded rows count half
 		if p.Left <= max(2*int64(stage.TileRows), j.few()/2) && p.Done > 0 && p.IsStarved() {
 			p.Left = 0
 		}
 		p.Busy, p.Starved = max(p.Busy-p.Starved, p.Busy/10), 0
-		if p.Done > 0 && stage.ChunkRows > 0 { // it has also started, and decoded ahead within its own rows
+		if p.Done > 0 && stage.ChunkRows > 0 { // it has decoded ahead within its own rows
 			p.Done += ahead
 		}
-	case p.IsStarved() && p.Done < j.few():
-		p.Done = max(p.Done, min(j.few(), int64(float64(p.Moved)/j.RowBytes)))
+	default: // rows end long after their bytes have arrived, so the wait for the first ones would seem to recur
+		arrived := max(0, min(j.few(), p.Left-1, int64(float64(p.Moved)/max(1, j.RowBytes))-p.Done))
+		if p.Done += arrived; p.IsStarved() {
+			p.Left -= arrived
+		}
 	}
 	return p
 }

@@ -135,13 +135,36 @@ func TestHeadIsCreditedWithAtMostItsOwnShare(t *testing.T) {
 		done, left int64
 		want       int64
 	}{
-		"it has just begun":      {done: 10, left: 600, want: 320},
-		"it has finished":        {done: 600, want: 1200},
-		"it has many chunk rows": {done: 5000, left: 600, want: 6500},
+		"it has just begun":      {done: 10, left: 600, want: 310},
+		"it has finished":        {done: 600, want: 600},
+		"it has many chunk rows": {done: 5000, left: 6000, want: 5750},
 	} {
 		got := j.corrected(0, Pace{Done: c.done, Left: c.left, Busy: time.Second, Starved: time.Second / 2})
 		if got.Done != c.want {
 			t.Errorf("%s: %d rows count as done, want %d", name, got.Done, c.want)
+		}
+	}
+}
+
+// Seven hosts have waited for their first chunk rows, and the head has finished its own. A chunk row has 1 MB.
+func TestWaitForFirstBytesCausesNoPlan(t *testing.T) {
+	for name, c := range map[string]struct {
+		host Pace
+		want Verdict
+	}{
+		"the link has caught up":    {Pace{Done: 256, Moved: 4 << 20, Starved: 700 * time.Millisecond}, GoOn},
+		"the link is a little slow": {Pace{Done: 192, Moved: 2 << 20, Starved: 1400 * time.Millisecond}, GoOn},
+		"the link is very slow":     {Pace{Moved: 1 << 18, Starved: 1900 * time.Millisecond}, Again},
+	} {
+		stage := Stage{TileRows: 32, ChunkRows: 256, Runs: slices.Repeat([][]kernels.Rows{{{Hi: 1}}}, 8)}
+		j := Judge{Remote: remote(8), RowBytes: 4096}
+		j.Plan = Plan{Readers: make([]bool, 8), Threads: 1, Stages: []Stage{stage}, Fetchers: []int{1, 2, 3, 4, 5, 6, 7}}
+		c.host.Left, c.host.Busy = 1792-c.host.Done, 2*time.Second
+		for _, m := range j.Plan.Fetchers {
+			j.Hear(m, []Pace{c.host}, 2*time.Second)
+		}
+		if got := j.Hear(0, []Pace{{Done: 512, Busy: time.Second}}, 2*time.Second); got != c.want {
+			t.Errorf("%s: verdict %d, want %d", name, got, c.want)
 		}
 	}
 }

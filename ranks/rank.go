@@ -39,6 +39,7 @@ type Rank struct {
 
 	speeds       plan.Measured // on the head
 	measuredCost float64       // on the head: see isUnderestimated
+	costASecond  float64       // on the head, if it has given up a search: its speed there, in the unit of costs
 	triesLinks   bool          // on the head: estimates for tiles in turn assume fast links
 
 	// For the present part:

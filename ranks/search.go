@@ -195,19 +195,21 @@ func (r *Rank) searchError(ctx context.Context, err error) error {
 }
 
 // linkCost returns at most what sending all of INPUT costs the head's link, if so many bytes a second have left the head.
-func (r *Rank) linkCost(s search, all *guesses, rate float64) float64 {
+// It also returns the head's speed, by which it converts seconds to costs.
+func (r *Rank) linkCost(s search, all *guesses, rate float64) (link, costASecond float64) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	searchSeconds := all.spent.Total().Seconds() / float64(max(1, all.searched[r.job.Head])) * float64(s.count())
 	if searchSeconds == 0 || rate == 0 {
-		return 0
+		return 0, 0
 	}
-	return float64(s.Data.Len()) / rate * searchCost * inputSize(r.image) / searchSeconds
+	costASecond = cmp.Or(r.costASecond, searchCost*inputSize(r.image)/searchSeconds)
+	return float64(s.Data.Len()) / rate * costASecond, costASecond
 }
 
 // join proves the guesses when all have arrived, and returns what the rest costs the link. A single thread on the head needs no
 // table. So join returns none if the rest of the search would take longer than that link can save.
-func (r *Rank) join(ctx context.Context, s search, all *guesses) (table jpeg.Entries, link float64, _ error) {
+func (r *Rank) join(ctx context.Context, s search, all *guesses) (jpeg.Entries, float64, error) {
 	began, sent := time.Now(), r.world.Crossed().Sent
 	compute, _ := r.costs()
 	servesAll := r.job.Head < r.world.Staying() && len(s.Fetchers) == r.world.Size()-1
@@ -221,7 +223,7 @@ func (r *Rank) join(ctx context.Context, s search, all *guesses) (table jpeg.Ent
 		}
 
 		arrived := float64(r.world.Crossed().Sent - sent) // the members keep these bytes
-		link = r.linkCost(s, all, arrived/time.Since(began).Seconds())
+		link, costASecond := r.linkCost(s, all, arrived/time.Since(began).Seconds())
 		missing := all.missingShare()
 		if missing == 0 {
 			table, err := r.input.reader().Entries().Join(jpeg.ParseEntries(slices.Concat(all.of...)))
@@ -235,6 +237,7 @@ func (r *Rank) join(ctx context.Context, s search, all *guesses) (table jpeg.Ent
 		const leastGain = 1.5 // the estimates are rough
 		saved := compute * compute / (compute + link)
 		if mayGiveUp && link > 0 && saved < leastGain*missing*searching {
+			r.costASecond = costASecond
 			return nil, math.Inf(1), nil
 		}
 	}

@@ -74,14 +74,19 @@ func TestCostlyRowsLeaveTheHead(t *testing.T) {
 		name string
 		used rankstats.Usage
 		done float64
-		want bool
+		// searched is the head's speed in a search that it has given up.
+		searched float64
+		want     bool
 	}{
-		{"costly", rankstats.Usage{AgeSeconds: 1, CPUSeconds: 1}, 0.01, true},
-		{"waiting for a processor", rankstats.Usage{AgeSeconds: 1, CPUSeconds: 0.005}, 0.01, false},
-		{"too early to tell", rankstats.Usage{AgeSeconds: 0.1, CPUSeconds: 0.1}, 0.001, false},
-		{"nearly done", rankstats.Usage{AgeSeconds: 100, CPUSeconds: 100}, 0.99, false},
+		{"costly", rankstats.Usage{AgeSeconds: 1, CPUSeconds: 1}, 0.01, 0, true},
+		{"waiting for a processor", rankstats.Usage{AgeSeconds: 1, CPUSeconds: 0.005}, 0.01, 0, false},
+		{"too early to tell", rankstats.Usage{AgeSeconds: 0.1, CPUSeconds: 0.1}, 0.001, 0, false},
+		{"nearly done", rankstats.Usage{AgeSeconds: 100, CPUSeconds: 100}, 0.99, 0, false},
+		{"as slow as the search", rankstats.Usage{AgeSeconds: 1, CPUSeconds: 1}, 0.01, 1e5, false},
+		{"costly after a quick search", rankstats.Usage{AgeSeconds: 1, CPUSeconds: 1}, 0.01, 1e9, true},
 	} {
 		r := New(meter.Began, meter.Probe{})
+		r.costASecond = c.searched
 		r.world, r.job, r.image, r.plan.Readers = headOf(t, "abc"), job, image, []bool{true, false, false}
 		if weights := r.estimateWeights(r.plan.Readers, false, 0); weights[1] > 0 {
 			t.Fatalf("the first weights are %v", weights)

@@ -14,9 +14,12 @@ import (
 	"halorun/kernels"
 )
 
-// bufferedReader returns a reader for the messages in all, in their order. A goroutine calls fetch to fill the rows of all[i]:
-// in advance if ahead is set, and otherwise on demand. The buffer has room for two full messages, and so for many short ones.
-// A halo then arrives while the rows above it are computed.
+// bufferedReader returns a reader for the messages in all, in their order. A goroutine calls fetch
+// to fill the rows of all[i], which need not be adjacent in memory.
+//
+// If ahead is set, the buffer holds two full messages, or many short ones. A halo then arrives while
+// the rows above it are computed. Otherwise each message takes the whole buffer, so the next fetch
+// waits for the reader.
 func bufferedReader(ctx context.Context, g *errgroup.Group, all []kernels.Rows, rowBytes int, ahead bool, fetch func(i int, rows [][]byte) error) kernels.Reader {
 	type message struct {
 		at   kernels.Rows
@@ -32,7 +35,7 @@ func bufferedReader(ctx context.Context, g *errgroup.Group, all []kernels.Rows, 
 	ring := slices.Repeat(rowbuf.New(size, rowBytes), 2) // twice, so that a message may wrap around
 	ready, room := make(chan message, min(size, len(all))), semaphore.NewWeighted(int64(size))
 	current := message{room: int64(least)}
-	room.TryAcquire(current.room)
+	room.TryAcquire(current.room) // until the first read
 
 	var failed error // written before ready is closed
 	g.Go(func() error {
@@ -46,7 +49,7 @@ func bufferedReader(ctx context.Context, g *errgroup.Group, all []kernels.Rows, 
 			if failed = fetch(i, m.rows); failed != nil {
 				return failed
 			}
-			ready <- m
+			ready <- m // never blocks, since each message takes a row
 			at = (at + c.Len()) % size
 		}
 		return nil

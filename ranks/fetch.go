@@ -22,6 +22,7 @@ import (
 )
 
 // fetchBytes is the memory of each thread for bytes of INPUT that no storage.Prefetch holds.
+// A head.Recent keeps as many for the next plan.
 const fetchBytes = 4 << 20
 
 // share runs work while the ranks that cannot open INPUT fetch its compressed bytes from the head.
@@ -67,7 +68,9 @@ func (i *input) share(ctx context.Context, fetchers []int, work func(context.Con
 func (i *input) awaitHeaders(ctx context.Context, fetchers []int, tag comm.Tag) {
 	ctx, cancel := context.WithTimeoutCause(ctx, 300*time.Millisecond, comm.ErrWithdrawn)
 	defer cancel()
-	defer i.meter.Starved.Start()()
+	for range i.job.threads() { // none of them computes yet
+		defer i.meter.Starved.Start()()
+	}
 	for _, rank := range fetchers {
 		if _, err := i.world.Recv(ctx, rank, tag); err != nil { // serveInput reports a lost rank
 			i.world.Discard(tag, tag)

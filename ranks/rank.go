@@ -39,7 +39,7 @@ type Rank struct {
 
 	speeds       plan.Measured // on the head
 	measuredCost float64       // on the head: see isUnderestimated
-	costASecond  float64       // on the head, if it has given up a search: its speed there, in the unit of costs
+	costASecond  float64       // on the head: its speed in a search that it has given up
 	triesLinks   bool          // on the head: estimates for tiles in turn assume fast links
 
 	// For the present part:

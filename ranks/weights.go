@@ -153,7 +153,7 @@ func (r *Rank) isUnderestimated(used rankstats.Usage, done float64) bool {
 		return false
 	}
 	estimate, _ := r.costs()
-	// A search has compared the link with this processor, so its being slow is no reason to try again.
+	// A search has compared the link with this processor. A slow one is no reason to search again.
 	serial, cost := !r.image.Direct, cmp.Or(used.AgeSeconds*r.costASecond, used.CPUSeconds*1e9)/done
 	if serial {
 		cost -= streamCost * inputSize(r.image)

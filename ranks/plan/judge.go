@@ -55,6 +55,8 @@ type Judge struct {
 	// warmUp has by thread how long it has worked before its first rows. It is measured once a link
 	// has caused a plan. A further plan would cost that time again.
 	warmUp []time.Duration
+	// longestWarmUp leaves out the threads that are still without rows, since they may have stalled.
+	longestWarmUp time.Duration
 
 	judged moment // when judgeTurns last looked
 }
@@ -67,10 +69,12 @@ func (j *Judge) Hear(member int, threads []Pace, now time.Duration) Verdict {
 	}
 	j.heard[member] = true
 	for thread, runs := range j.Plan.Stages[j.Stage].ThreadsOf(member, j.Plan.Threads) {
-		p := j.corrected(member, threads[thread])
-		j.paces[member*j.Plan.Threads+thread] = p
-		if said := threads[thread]; said.Done == 0 && j.Link > 0 {
-			j.warmUp[member*j.Plan.Threads+thread] = said.Busy - said.Starved
+		i, p := member*j.Plan.Threads+thread, j.corrected(member, threads[thread])
+		j.paces[i] = p
+		if said := threads[thread]; said.Done > 0 {
+			j.longestWarmUp = max(j.longestWarmUp, j.warmUp[i])
+		} else if j.Link > 0 {
+			j.warmUp[i] = said.Busy - said.Starved
 		}
 		j.finished = j.finished || len(runs) > 0 && p.Left == 0
 	}
@@ -106,7 +110,7 @@ func (j *Judge) corrected(member int, p Pace) Pace {
 		}
 	case j.Remote == nil:
 		p.Starved = 0
-	case !j.Remote[member]: // it only waits for the halo of its last tile, which a slow link may hold up
+	case !j.Remote[member]: // it only waits at its start, and for the halo of its last tile
 		ahead := min(j.few(), p.Left) / 2 // decoded rows count half
 		if p.Left <= max(2*int64(stage.TileRows), j.few()/2) && p.Done > 0 && p.IsStarved() {
 			p.Left = 0
@@ -115,9 +119,12 @@ func (j *Judge) corrected(member int, p Pace) Pace {
 		if p.Done > 0 && stage.ChunkRows > 0 { // it has decoded ahead within its own rows
 			p.Done += ahead
 		}
-	default: // rows end long after their bytes have arrived, so the wait for the first ones would seem to recur
+	default:
+		// Rows end long after their bytes arrive. Unless they count, a host seems slow at its start.
+		// One row stays left, since a thread with none has finished.
 		arrived := max(0, min(j.few(), p.Left-1, int64(float64(p.Moved)/max(1, j.RowBytes))-p.Done))
-		if p.Done += arrived; p.IsStarved() {
+		p.Done += arrived
+		if p.IsStarved() { // its link has done with them, whereas a processor has not
 			p.Left -= arrived
 		}
 	}
@@ -157,7 +164,7 @@ func (j *Judge) worthIt(now time.Duration) bool {
 
 	// Borrowing evens out all but links.
 	borrows := j.Of.Grid() != nil && !stage.KeepsCalls && !slices.ContainsFunc(members, Pace.IsStarved)
-	needed := max(least+2*j.longestWarmUp(), (now+end)/share, seconds(j.doubt(members)*end.Seconds()))
+	needed := max(least+2*j.longestWarmUp, (now+end)/share, seconds(j.doubt(members)*end.Seconds()))
 	worth := now > least && sooner > needed && ripe(j.paces, few) && !borrows
 	if !worth && (least >= 0 || borrows) {
 		return false
@@ -187,16 +194,6 @@ func (j *Judge) remoteBytesASecond(members []Pace) (sum float64) {
 		}
 	}
 	return sum
-}
-
-// longestWarmUp leaves out the threads that are still without rows, since they may have stalled.
-func (j *Judge) longestWarmUp() (longest time.Duration) {
-	for thread, p := range j.paces {
-		if p.Done > 0 {
-			longest = max(longest, j.warmUp[thread])
-		}
-	}
-	return longest
 }
 
 // hasInput reports whether other hosts already have the input of most of their rows. They then wait

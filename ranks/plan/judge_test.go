@@ -235,6 +235,15 @@ func TestRowsStayWhereTheirResultsAreLate(t *testing.T) {
 	}
 }
 
+func TestStallIsNoWarmUp(t *testing.T) {
+	j := Judge{Remote: remote(2), RowBytes: 1, Measured: Measured{Link: 1e9}}
+	j.Plan = Plan{Readers: make([]bool, 2), Threads: 1, Stages: []Stage{{TileRows: 100, Runs: [][]kernels.Rows{{{Hi: 1}}, {{Lo: 1, Hi: 2}}}}}}
+	j.Hear(1, []Pace{{Left: 300, Busy: 10 * time.Second, Moved: 300}}, 10*time.Second)
+	if got := j.Hear(0, []Pace{{Done: 1000, Busy: 10 * time.Second}}, 10*time.Second); got != Again {
+		t.Errorf("a host has its bytes and finishes no row: verdict %d", got)
+	}
+}
+
 func TestFurtherPlanMustSaveTheWarmUp(t *testing.T) {
 	for warmUp, want := range map[time.Duration]Verdict{time.Second: Again, 5 * time.Second: GoOn} {
 		j := Judge{Remote: remote(2), Measured: Measured{Link: 1e9}}

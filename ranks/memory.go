@@ -237,7 +237,11 @@ func (j *Job) FitMemory(p *recipe.Image, size int) error {
 		j.fitChunkRows(p, size)
 		return nil
 	}
-	mib := (least + 1<<20 - 1) >> 20
+	advised := *j
+	for need := least; advised.Memory < need; need = advised.formMemory(p, size) + needs.Lists {
+		advised.Memory = (need + 1<<20 - 1) >> 20 << 20 // rearrangedBytes grows with it
+	}
+	mib := advised.Memory >> 20
 	if 2*int64(j.threads())*p.ZWindowBytes > least {
 		return option.Errorf("memory", ": each process needs at least %d MiB, not %d MiB, for its halos along z; use option memory=%[1]dMiB, smaller sizes along z, a smaller option block, or fewer threads", mib, j.Memory>>20)
 	}

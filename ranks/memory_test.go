@@ -35,6 +35,25 @@ func TestMemoryForLabels(t *testing.T) {
 	}
 }
 
+func TestAdvisedMemorySuffices(t *testing.T) {
+	for _, threads := range []int{1, 2, 8} {
+		j := Job{Recipe: recipe.Recipe{Ops: []string{"rotate:90"}, Format: "pgm"}, Resources: machine.Resources{Threads: threads, Memory: 32 << 20}}
+		in := raster.Info{Image: metadata.Image{Width: 6000, Height: 5000, Channels: 1}, Depth: 8, Format: "tiff"}
+		p, err := j.Describe(in, raster.Reading{Direct: true, Chunks: chunkrows.Grid{Width: 256, Height: 256}, Least: 1 << 20})
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, advice, _ := strings.Cut(fmt.Sprint(j.FitMemory(p, 2)), "at least")
+		if _, err := fmt.Sscan(advice, &j.Memory); err != nil {
+			t.Fatalf("%d threads: no advice: %v", threads, err)
+		}
+		j.Memory <<= 20
+		if err := j.FitMemory(p, 2); err != nil {
+			t.Errorf("%d threads: %v", threads, err)
+		}
+	}
+}
+
 // An exact conv fits into the memory that its direct sums need.
 func TestTransformYieldsToMemory(t *testing.T) {
 	var rows []string

@@ -20,9 +20,10 @@ const (
 	paceBytes   = 128 << 10 // over which the receiver measures
 	fastPace    = 4 << 10   // nanoseconds for a KiB, on a link of 2 Gbit/s
 	// packingGain is how many times as long the saved bytes must take on the link. The sender has other links and other work.
-	packingGain = 4
-	mostSkipped = 64
-	sampleBytes = 4 << 10 // of a frame, which must shrink before the rest is tried
+	packingGain  = 4
+	mostSkipped  = 64
+	mostEncoders = 2       // each keeps a frame in memory, and can fill a slow link
+	sampleBytes  = 4 << 10 // of a frame, which must shrink before the rest is tried
 )
 
 // packing is the state of one link.
@@ -53,7 +54,8 @@ type packer struct {
 func (p *packer) buffer() *[]byte {
 	p.once.Do(func() { // the options are valid
 		p.encoder, _ = zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(maxFrame),
-			zstd.WithAllLitEntropyCompression(true), zstd.WithEncoderCRC(false), zstd.WithLowerEncoderMem(true))
+			zstd.WithAllLitEntropyCompression(true), zstd.WithEncoderCRC(false), zstd.WithLowerEncoderMem(true),
+			zstd.WithEncoderConcurrency(mostEncoders))
 		p.decoder, _ = zstd.NewReader(nil, zstd.WithDecoderMaxMemory(2*maxFrame))
 		p.buffers.New = func() any { return new([]byte) }
 	})

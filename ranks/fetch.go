@@ -22,7 +22,7 @@ import (
 )
 
 // fetchBytes is the memory of each thread for bytes of INPUT that no storage.Prefetch holds.
-// A head.Recent keeps as many for the next plan.
+// A head.Recent keeps up to as many for the next plan.
 const fetchBytes = 4 << 20
 
 // share runs work while the ranks that cannot open INPUT fetch its compressed bytes from the head.
@@ -182,7 +182,8 @@ func (i *input) fetchInput(ctx context.Context, from links.Head, fail func(error
 		return f, err
 	}
 	// A new plan begins with the chunk row in use, which is older than all that was read ahead.
-	file := i.recent.Over(from.Store.OpenKnown(i.info()), from.Budget)
+	kept := min(int64(from.Budget), i.job.usableMemory(i.world.World)/transitShare)
+	file := i.recent.Over(from.Store.OpenKnown(i.info()), int(kept))
 	requests := observed{Object: file, fail: func(err error) { fail(fmt.Errorf("fetch %s: %w", in.Name, err)) }}
 	var o storage.Object = storage.ReadAhead(ctx, requests, size, int64(from.Budget))
 	if !i.timesRequests() {

@@ -28,6 +28,9 @@ const (
 	ProgramBytes = 32 << 20
 	// messageBytes is the memory for small messages of one peer.
 	messageBytes = 1 << 20
+	// transitShare limits a buffer that only makes a link faster. Such buffers come out of the garbage
+	// collector's reserve.
+	transitShare = 64
 	// tilesOfThread is the number of tiles that a thread has in memory: one is being computed, one is
 	// being sent, and one is in transit.
 	tilesOfThread = 3

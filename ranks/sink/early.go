@@ -49,6 +49,9 @@ type early struct {
 	failed  error              // of keep
 }
 
+// leastMessageLimit fits twice into the memory that the head has for the messages of each member.
+const leastMessageLimit = 256 << 10
+
 var errNoRoom = errors.New("no room for an early piece")
 
 type earlyPiece struct {
@@ -120,7 +123,8 @@ func (e *early) open(ctx context.Context, room func() int64) (joined bool, err e
 	joined = e.file == nil && e.join(o.Draft)
 	if !g.BesideHead(g.Rank()) {
 		e.sends = e.file == nil && o.Room > 0 && !g.IsLeaving()
-		e.running.Go(func() error { return e.send(&toHead{ctx: ctx, group: g, tag: tag}, o.Room) })
+		to := &toHead{ctx: ctx, group: g, tag: tag, most: max(leastMessageLimit, int(e.TransitBytes)/g.Size())}
+		e.running.Go(func() error { return e.send(to, o.Room) })
 	}
 	return joined, nil
 }

@@ -1,9 +1,15 @@
 package sink
 
 import (
+	"cmp"
+	"context"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"halorun/comm"
+	"halorun/comm/commtest"
+	"halorun/ranks/group"
 )
 
 // placedAtEnd leaves the head no room for pieces that arrive early.
@@ -33,6 +39,27 @@ func TestEarlyPiecesOutlastChangesOfMembers(t *testing.T) {
 			})
 		}
 	}
+}
+
+// On a fast link, messages would otherwise grow to many megabytes, and the head holds those of all members.
+func TestEarlyMessagesKeepToTheirLimit(t *testing.T) {
+	const most, all = 100 << 10, 4 << 20
+	commtest.Run(t, 2, commtest.Options{}, func(ctx context.Context, w *comm.World) error {
+		g := &group.Group{World: w, Ranks: 2}
+		tag := g.Tag()
+		if !g.IsHead() {
+			to := toHead{ctx: ctx, group: g, tag: tag, most: most}
+			return cmp.Or(to.write(make([]byte, all)), to.flush())
+		}
+		for got := 0; got < all; {
+			message, err := g.RecvBytes(ctx, 1, tag, most)
+			if err != nil {
+				return err
+			}
+			got += len(message)
+		}
+		return nil
+	})
 }
 
 // The job must wait for each piece that a member has encoded, so a member with a slow link encodes few in advance.

@@ -60,6 +60,7 @@ type Config struct {
 	Room          func() int64 // returns the least free space on the disks that pieces need
 	ScratchRoom   func() int64 // returns the free space for scratch files
 	SpillBytes    int64        // memory for what waits for its place; the rest goes to a scratch file
+	TransitBytes  int64        // memory for one message of pieces from each member
 	ChunkRowBytes int64        // memory in which all threads together collect their chunk rows
 
 	// Table is nil unless the planes of a stack have tables. The head calls it before it completes OUTPUT, and it must

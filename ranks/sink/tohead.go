@@ -17,6 +17,7 @@ type toHead struct {
 	group   *group.Group
 	tag     comm.Tag
 	portion head.Portion
+	most    int // bytes of a message
 	held    []byte
 	sent    int64
 	spent   time.Duration
@@ -25,9 +26,10 @@ type toHead struct {
 func (t *toHead) write(bufs ...[]byte) (err error) {
 	for _, b := range bufs {
 		for len(b) > 0 && err == nil {
-			n := min(len(b), t.portion.Bytes()-len(t.held))
+			size := min(t.portion.Bytes(), t.most)
+			n := min(len(b), size-len(t.held))
 			t.held, b = append(t.held, b[:n]...), b[n:]
-			if len(t.held) == t.portion.Bytes() {
+			if len(t.held) == size {
 				err = t.flush()
 			}
 		}

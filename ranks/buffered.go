@@ -26,12 +26,14 @@ func bufferedReader(ctx context.Context, g *errgroup.Group, all []kernels.Rows, 
 		rows [][]byte
 		room int64 // the rows of the buffer that it takes
 	}
-	size, least := longest(all), 0 // least is the room that any message takes
+	size, least := rowset.Longest(all), 0 // least is the room that any message takes
 	if ahead {
-		size = 2 * max(size, min(longest(rowset.Union(all)), rowsOfMessage(rowBytes)))
+		full := min(rowset.Longest(rowset.Union(all)), rowsOfMessage(rowBytes))
+		size = 2 * max(size, full)
 	} else {
 		least = size
 	}
+
 	ring := slices.Repeat(rowbuf.New(size, rowBytes), 2) // twice, so that a message may wrap around
 	ready, room := make(chan message, min(size, len(all))), semaphore.NewWeighted(int64(size))
 	current := message{room: int64(least)}
@@ -78,12 +80,4 @@ func bufferedReader(ctx context.Context, g *errgroup.Group, all []kernels.Rows, 
 		}
 		return nil
 	}
-}
-
-// longest returns the length of the longest run.
-func longest(runs []kernels.Rows) (rows int) {
-	for _, run := range runs {
-		rows = max(rows, run.Len())
-	}
-	return rows
 }

@@ -68,7 +68,7 @@ func (i *input) share(ctx context.Context, fetchers []int, work func(context.Con
 func (i *input) awaitHeaders(ctx context.Context, fetchers []int, tag comm.Tag) {
 	ctx, cancel := context.WithTimeoutCause(ctx, 300*time.Millisecond, comm.ErrWithdrawn)
 	defer cancel()
-	for range i.job.threads() { // none of them computes yet
+	for range i.job.threads() { // all threads wait
 		defer i.meter.Starved.Start()()
 	}
 	for _, rank := range fetchers {
@@ -181,7 +181,8 @@ func (i *input) fetchInput(ctx context.Context, from links.Head, fail func(error
 		}
 		return f, err
 	}
-	// A new plan begins with the chunk row in use, which is older than all that was read ahead.
+
+	// Keep more than is read ahead, since a new plan needs the current chunk row again.
 	kept := min(int64(from.Budget), i.job.usableMemory(i.world.World)/transitShare)
 	file := i.recent.Over(from.Store.OpenKnown(i.info()), int(kept))
 	requests := observed{Object: file, fail: func(err error) { fail(fmt.Errorf("fetch %s: %w", in.Name, err)) }}

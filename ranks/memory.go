@@ -28,8 +28,8 @@ const (
 	ProgramBytes = 32 << 20
 	// messageBytes is the memory for small messages of one peer.
 	messageBytes = 1 << 20
-	// transitShare limits a buffer that only makes a link faster. Such buffers come out of the garbage
-	// collector's reserve.
+	// transitShare divides a process's memory to give the limit of each buffer for a link. These
+	// buffers come out of the garbage collector's reserve.
 	transitShare = 64
 	// tilesOfThread is the number of tiles that a thread has in memory: one is being computed, one is
 	// being sent, and one is in transit.
@@ -240,9 +240,11 @@ func (j *Job) FitMemory(p *recipe.Image, size int) error {
 		j.fitChunkRows(p, size)
 		return nil
 	}
+
+	// Some buffers grow with the limit (rearrangedBytes), so raise the advice until the job fits.
 	advised := *j
 	for need := least; advised.Memory < need; need = advised.formMemory(p, size) + needs.Lists {
-		advised.Memory = (need + 1<<20 - 1) >> 20 << 20 // rearrangedBytes grows with it
+		advised.Memory = (need + 1<<20 - 1) >> 20 << 20
 	}
 	mib := advised.Memory >> 20
 	if 2*int64(j.threads())*p.ZWindowBytes > least {

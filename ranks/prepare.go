@@ -264,7 +264,8 @@ func (r *Rank) openSink() {
 	}
 	c.Life, c.Ledger, c.CutOff, c.Meter, c.Probe = r.life, r.ledger, &r.cutOff, r.meter, r.probe
 	b := r.budget()
-	c.SpillBytes, c.TransitBytes, c.ChunkRowBytes = b.spillBytes(), b.memory/transitShare, r.job.ChunkRows
+	c.TransitBytes = b.memory / transitShare
+	c.SpillBytes, c.ChunkRowBytes = b.spillBytes(), r.job.ChunkRows
 	switch {
 	case c.ChunkRowBytes > 0:
 	case p.Output.BlockZ > 0: // also beside user code, since deep chunks come from a scratch file in tiny parts

@@ -153,8 +153,11 @@ func (r *Rank) isUnderestimated(used rankstats.Usage, done float64) bool {
 		return false
 	}
 	estimate, _ := r.costs()
-	// A search has compared the link with this processor. A slow one is no reason to search again.
-	serial, cost := !r.image.Direct, cmp.Or(used.AgeSeconds*r.costASecond, used.CPUSeconds*1e9)/done
+	serial := !r.image.Direct
+
+	// If the head has given up a search, use the speed that it measured there. Otherwise a slow
+	// processor would make the rows look costly, and the head would repeat the search.
+	cost := cmp.Or(used.AgeSeconds*r.costASecond, used.CPUSeconds*1e9) / done
 	if serial {
 		cost -= streamCost * inputSize(r.image)
 	}

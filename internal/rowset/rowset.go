@@ -31,6 +31,14 @@ func (s Set) With(r kernels.Rows) Set {
 // Union returns the union of runs in any order.
 func Union(runs ...[]kernels.Rows) Set { return kernels.Merged(slices.Concat(runs...)) }
 
+// Longest returns the length of the longest run, or 0 if there is none.
+func Longest(runs []kernels.Rows) (rows int) {
+	for _, run := range runs {
+		rows = max(rows, run.Len())
+	}
+	return rows
+}
+
 // Without returns the part of s that is not in o.
 func (s Set) Without(o Set) Set {
 	var rest Set

@@ -120,11 +120,12 @@ func (j *Judge) corrected(member int, p Pace) Pace {
 			p.Done += ahead
 		}
 	default:
-		// Rows end long after their bytes arrive. Unless they count, a host seems slow at its start.
-		// One row stays left, since a thread with none has finished.
-		arrived := max(0, min(j.few(), p.Left-1, int64(float64(p.Moved)/max(1, j.RowBytes))-p.Done))
+		// Count some rows whose bytes have arrived as done. Otherwise a host seems slow at its start.
+		// Keep one row in Left, because 0 means that the thread has finished.
+		received := int64(float64(p.Moved) / max(1, j.RowBytes))
+		arrived := max(0, min(j.few(), p.Left-1, received-p.Done))
 		p.Done += arrived
-		if p.IsStarved() { // its link has done with them, whereas a processor has not
+		if p.IsStarved() { // the link is the limit, and it has already carried these rows
 			p.Left -= arrived
 		}
 	}

@@ -110,11 +110,7 @@ func (p Stage) TilesInTurn(rank, count int) []ThreadTile {
 
 // MaxHeight returns the height of the highest tile of the runs.
 func (p Stage) MaxHeight(runs []kernels.Rows) int {
-	h := 0
-	for _, run := range runs {
-		h = max(h, min(p.TileRows, run.Len()))
-	}
-	return h
+	return min(p.TileRows, rowset.Longest(runs))
 }
 
 // ThreadsOf returns the runs of a rank by thread.

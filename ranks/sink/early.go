@@ -49,7 +49,8 @@ type early struct {
 	failed  error              // of keep
 }
 
-// leastMessageLimit fits twice into the memory that the head has for the messages of each member.
+// leastMessageLimit is the lowest limit for the size of a message. The head holds two messages of
+// each member, and has reserved the memory for two of this size.
 const leastMessageLimit = 256 << 10
 
 var errNoRoom = errors.New("no room for an early piece")

@@ -17,7 +17,7 @@ type toHead struct {
 	group   *group.Group
 	tag     comm.Tag
 	portion head.Portion
-	most    int // bytes of a message
+	most    int // the limit for the bytes of a message
 	held    []byte
 	sent    int64
 	spent   time.Duration

@@ -110,7 +110,10 @@ var failedCall = fault{
 		if !errors.Is(p.err, errBroken) {
 			j.t.Fatalf("%s returns %v", p.call, p.err)
 		}
-		if !uploads || !is("upload", "probe write") {
+		// A later call may report an upload, or the head's write of a file that a member has sent.
+		headKeeps := p == j.members[0] && j.to == toDisk && j.out.Format == "folder"
+		inBackground := (uploads && is("upload", "probe write")) || (headKeeps && is("write", "probe write"))
+		if !inBackground {
 			j.equal("failed call", p.call, e.call)
 		}
 		if is("create", "open", "write", "sync", "close", "reset", "reserve", "list", "upload", "choose", "frame") {

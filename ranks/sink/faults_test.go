@@ -147,6 +147,16 @@ var brokenLink = fault{
 	},
 }
 
+// endedEpoch ends the epoch without any other error. The next one must complete OUTPUT.
+var endedEpoch = fault{
+	suits: func(event) bool { return true },
+	strike: func(p *process) error {
+		p.job.cancel(errEnded)
+		return nil
+	},
+	check: func(p *process, _ event) { p.job.finish() },
+}
+
 // lostScratch makes all scratch files of a member fail from some step on.
 var lostScratch = fault{
 	suits: func(e event) bool { return strings.HasPrefix(e.op, "step") && e.call != "Open" },
@@ -214,6 +224,13 @@ func TestRecoverySurvivesBrokenLinks(t *testing.T) {
 	forKinds(t, func(t *testing.T, s setup) {
 		sweep(t, s.recording(checkpoint.Auto), afterLoss, brokenLink.in("Open", "Follow"))
 	}, "rows in a pipe", "segments in order", "pyramid in a pipe")
+}
+
+func TestObjectsSurviveTheEndOfAnEpoch(t *testing.T) {
+	forKinds(t, func(t *testing.T, s setup) {
+		sweep(t, s.onHosts("a"), fromStart, endedEpoch.in("Finish"))
+		sweep(t, s, fromStart, endedEpoch.in("Finish"))
+	}, "segments in a bucket", "pyramid in turn")
 }
 
 func loseScratch(t *testing.T, s setup) { sweep(t, s.with(withoutMemory), afterLoss, lostScratch) }

@@ -1,6 +1,7 @@
 package sink
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"math"
@@ -188,11 +189,11 @@ func (p *toObject) sendParts(ctx context.Context, parts []upload.Part, f *raster
 	g.SetLimit(uploadsAtOnce + 1)
 	g.Go(func() error { return x.contribute(ctx, parts) })
 	for _, part := range parts {
-		if part.Sender != x.self || ctx.Err() != nil {
+		if part.Sender != x.self {
 			continue
 		}
 		content, drop, err := x.collect(ctx, part)
-		if err != nil {
+		if err = cmp.Or(err, context.Cause(ctx)); err != nil {
 			return group.WaitWith(g, func() error { return err })
 		}
 		g.Go(func() error {

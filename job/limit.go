@@ -252,8 +252,8 @@ func (r *Report) Remedy() string {
 		}
 	case LimitDisk:
 		why = "the disk or pipe of " + r.LimitHost + " is the limit; use a faster disk or compressed files"
-	case LimitNetwork:
-		why = fmt.Sprintf("the network of %s is the limit (%s/s); %s",
+	case LimitNetwork: // either end of a link may be the slow one
+		why = fmt.Sprintf("the network between %s and the other hosts is the limit (%s/s); %s",
 			r.LimitHost, readable.Bytes(head.part(float64(head.BytesSent+head.BytesReceived))), r.networkRemedy())
 	case LimitSlowHost:
 		why = "host " + r.LimitHost + " is slow; leave it out or give it fewer slots"
@@ -266,7 +266,7 @@ func (r *Report) networkRemedy() string {
 	head := r.Hosts[0]
 	switch {
 	case head.BytesReceived > 2*head.BytesSent:
-		return "write OUTPUT to a shared folder or a store, or compress it more"
+		return "write OUTPUT to a shared folder or a store, compress it more, or leave out hosts with slow links"
 	case r.figures.serial:
 		return DecodingRemedy(r.Input.Path)
 	}

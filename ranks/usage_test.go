@@ -2,6 +2,7 @@ package ranks
 
 import (
 	"os"
+	"runtime/debug"
 	"testing"
 
 	"halorun/internal/testutil/testsample"
@@ -11,6 +12,7 @@ import (
 // host's, and time rises with work.
 func TestOwnUsage(t *testing.T) {
 	testsample.Slow(t)
+	debug.FreeOSMemory() // or the block may reuse what earlier tests have left resident
 	before := OwnUsage()
 	if before.ResidentBytes < int64(os.Getpagesize()) || before.ResidentBytes > 1<<40 {
 		t.Errorf("%d bytes are resident", before.ResidentBytes)

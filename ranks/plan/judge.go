@@ -135,8 +135,8 @@ func (j *Judge) corrected(member int, p Pace) Pace {
 // worthIt reports whether a new plan would save enough time, both in seconds and as a share of the
 // stage's duration. It must also interrupt few threads that have nearly finished. If so, worthIt updates Measured.
 func (j *Judge) worthIt(now time.Duration) bool {
-	stage, few := j.Plan.Stages[j.Stage], j.few()
-	sooner, end := gain(j.paces, few)
+	stage, few, paces := j.Plan.Stages[j.Stage], j.few(), j.withWarmHead()
+	sooner, end := gain(paces, few)
 	least, share, repeated := leastGain, time.Duration(gainShare), j.Repeated+j.repeats(few)
 	switch {
 	case repeated > mostRepeated:
@@ -146,7 +146,7 @@ func (j *Judge) worthIt(now time.Duration) bool {
 	}
 	least = cmp.Or(j.Least, max(least, planCosts*j.Planning))
 
-	members := byMember(j.paces, j.Plan.Threads)
+	members := byMember(paces, j.Plan.Threads)
 	next, left, link := weights(members, few, j.Weights), 0.0, 0.0
 	for _, p := range members {
 		left += float64(p.Left)
@@ -176,6 +176,23 @@ func (j *Judge) worthIt(now time.Duration) bool {
 		concentrate(j.Weights, members, j.Head, left/float64(few*int64(j.Plan.Threads)))
 	}
 	return true
+}
+
+// withWarmHead returns the paces. If all fetchers wait for the head's link, it counts the head's first chunk rows twice. The head
+// computes them at about half of its later speed, since it serves the start of all fetchers at that time.
+func (j *Judge) withWarmHead() []Pace {
+	members := byMember(j.paces, j.Plan.Threads)
+	isFed := func(m int) bool { return !members[m].IsStarved() }
+	if j.Stage > 0 || len(j.Plan.Fetchers) == 0 || slices.ContainsFunc(j.Plan.Fetchers, isFed) {
+		return j.paces
+	}
+
+	paces := slices.Clone(j.paces)
+	for thread := range j.Plan.Threads {
+		p := &paces[j.Head*j.Plan.Threads+thread]
+		p.Done = max(p.Done, 2*min(p.Done, j.few()))
+	}
+	return paces
 }
 
 // doubt returns by which share the predicted end may be wrong, since paces are short.

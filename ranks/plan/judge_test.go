@@ -169,6 +169,29 @@ func TestWaitForFirstBytesCausesNoPlan(t *testing.T) {
 	}
 }
 
+// The link carries 700 rows a second. The head has needed a second for its first 288 rows, and would do 700 after them.
+func TestHeadIsNotJudgedByItsFirstRows(t *testing.T) {
+	stage := Stage{TileRows: 32, ChunkRows: 256, Runs: slices.Repeat([][]kernels.Rows{{{Hi: 1}}}, 8)}
+	j := Judge{Remote: remote(8), RowBytes: 3000}
+	j.Plan = Plan{Readers: make([]bool, 8), Threads: 1, Stages: []Stage{stage}, Fetchers: []int{1, 2, 3, 4, 5, 6, 7}}
+	j.Hear(0, []Pace{{Done: 288, Busy: time.Second}}, time.Second)
+
+	var got Verdict
+	for _, m := range j.Plan.Fetchers {
+		got = j.Hear(m, []Pace{{Left: 1700, Busy: 2 * time.Second, Starved: 1900 * time.Millisecond, Moved: 200 * 3000}}, 2*time.Second)
+	}
+	if got != Again {
+		t.Fatalf("the head stays idle: verdict %d", got)
+	}
+	var others float64
+	for _, weight := range j.Weights[1:] {
+		others += weight
+	}
+	if share := j.Weights[0] / (j.Weights[0] + others); share < 0.4 || share > 0.6 {
+		t.Errorf("the head gets %.2f of the rows, want about half", share)
+	}
+}
+
 // The members have each done 100 rows in 10 s, and have worked for some seconds of that.
 func TestJudgeOfTurns(t *testing.T) {
 	for name, c := range map[string]struct {

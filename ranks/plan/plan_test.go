@@ -18,6 +18,17 @@ func TestNewRanksTakeFarHalves(t *testing.T) {
 	}
 }
 
+// Each run needs its own halos. So a rank whose share grows takes the rows after its run, if they are free.
+func TestRunGrowsIntoFreeRows(t *testing.T) {
+	stage := kernels.Stage{Out: kernels.Shape{Width: 8, Height: 400, Channels: 1}}
+	former := [][]kernels.Rows{{{Hi: 100}}, {{Lo: 100, Hi: 200}}, {{Lo: 200, Hi: 300}}, {{Lo: 300, Hi: 400}}}
+	j := Job{Ranks: 4, Threads: 1, TileRows: 10, Weights: []float64{0, 1, 0, 1}}
+	got := contiguousPlan(0, stage, j, rowset.Set{{Hi: 400}}, former).Runs
+	if want := []kernels.Rows{{Lo: 100, Hi: 300}}; !reflect.DeepEqual(got[1], want) {
+		t.Errorf("rank 1 has %v, want %v", got[1], want)
+	}
+}
+
 // Threads that encode their results take turns of many tiles, so that they repeat few rows of the halo.
 func TestEncodedTurns(t *testing.T) {
 	chain, err := kernels.Parse([]string{"blur"})

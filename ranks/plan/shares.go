@@ -36,10 +36,16 @@ func contiguousPlan(stage int, s kernels.Stage, j Job, need rowset.Set, former [
 		}
 		return from
 	}
+	after := slices.Repeat([]int{len(tiles)}, threads) // the tile after each thread's former runs
 	for l, runs := range former[:min(len(former), threads)] {
 		for _, run := range runs {
 			first, _ := slices.BinarySearchFunc(tiles, run.Lo, func(t kernels.Rows, lo int) int { return t.Lo - lo })
-			take(l, first, run.Hi)
+			after[l] = take(l, first, run.Hi)
+		}
+	}
+	for l, i := range after { // a longer run needs no further halo
+		for i < len(tiles) && !taken[i] && take(l, i, tiles[i].Hi) > i {
+			i++
 		}
 	}
 	next := 0

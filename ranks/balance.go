@@ -101,6 +101,7 @@ func (r *Rank) computeBalanced(ctx context.Context, stage int, rows supplier, wo
 		return rows(ctx, func(ctx context.Context, from supply) error { return work(ctx, stage, from) })
 	}
 	began := time.Now()
+	r.speeds.Alone = 0
 	r.round = &round{paces: make([]plan.Pace, r.plan.Threads)}
 	for again := true; again && r.plan.Needs(stage); {
 		planned, paces := r.plan.Stages[stage], r.round.paces
@@ -278,8 +279,12 @@ func (r *Rank) judge(ctx context.Context, heard <-chan rankPace, began time.Time
 	for {
 		select {
 		case pace := <-heard:
-			if onlyByEstimate && pace.rank == r.job.Head && r.isUnderestimated(OwnUsage().Minus(before), plan.Done(pace.threads)/height) {
-				return true
+			if onlyByEstimate && pace.rank == r.job.Head {
+				used, done := OwnUsage().Minus(before), plan.Done(pace.threads)
+				if r.isUnderestimated(used, done/height) {
+					r.speeds.Alone = done / used.AgeSeconds
+					return true
+				}
 			}
 			if stage == 0 && !p.Direct {
 				j.Decoder.Rows = float64(r.input.reader().Decoded()) / float64(p.PixelsRead()) * height

@@ -143,6 +143,13 @@ func weights(paces []Pace, few int64, before []float64) []float64 {
 	return all
 }
 
+func total(weights []float64) (sum float64) {
+	for _, weight := range weights {
+		sum += weight
+	}
+	return sum
+}
+
 // fedSpeed returns how fast one that starves is between its waits, or 0.
 func fedSpeed(paces []Pace) float64 {
 	var fed Pace

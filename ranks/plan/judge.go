@@ -22,6 +22,7 @@ type Measured struct {
 	Weights  []float64 // of the present plan, and after the verdict Again of the next one
 	Repeated float64   // the share of a remote INPUT that new plans have read again
 	Link     float64   // the bytes a second on the head's link, if it has been the limit; otherwise 0
+	Alone    float64   // the head's rows a second in this stage before other hosts got any; otherwise 0
 }
 
 // Judge decides whether the rows of a stage should be shared out again. It serves one plan.
@@ -162,6 +163,10 @@ func (j *Judge) worthIt(now time.Duration) bool {
 	case j.Stage > 0 && (link == 0 || j.hasInput()): // the rows that change their member must travel
 		sooner -= seconds(left * sooner.Seconds() / end.Seconds() * j.RowBytes / known)
 	}
+	if j.Alone > total(next) && j.othersStarve() { // serving the others costs the head more than they give
+		clear(next)
+		next[j.Head], sooner = j.Alone, end-seconds(left/j.Alone)
+	}
 
 	// Borrowing evens out all but links.
 	borrows := j.Of.Grid() != nil && !stage.KeepsCalls && !slices.ContainsFunc(members, Pace.IsStarved)
@@ -178,12 +183,21 @@ func (j *Judge) worthIt(now time.Duration) bool {
 	return true
 }
 
+// othersStarve reports whether there are other hosts, and all their members with rows starve.
+func (j *Judge) othersStarve() bool {
+	members := byMember(j.paces, j.Plan.Threads)
+	for m, isRemote := range j.Remote {
+		if isRemote && members[m].Busy > 0 && !members[m].IsStarved() {
+			return false
+		}
+	}
+	return j.Remote != nil
+}
+
 // withWarmHead returns the paces. If all fetchers wait for the head's link, it counts the head's first chunk rows twice. The head
 // computes them at about half of its later speed, since it serves the start of all fetchers at that time.
 func (j *Judge) withWarmHead() []Pace {
-	members := byMember(j.paces, j.Plan.Threads)
-	isFed := func(m int) bool { return !members[m].IsStarved() }
-	if j.Stage > 0 || len(j.Plan.Fetchers) == 0 || slices.ContainsFunc(j.Plan.Fetchers, isFed) {
+	if j.Stage > 0 || len(j.Plan.Fetchers) == 0 || !j.othersStarve() {
 		return j.paces
 	}
 

@@ -183,12 +183,36 @@ func TestHeadIsNotJudgedByItsFirstRows(t *testing.T) {
 	if got != Again {
 		t.Fatalf("the head stays idle: verdict %d", got)
 	}
-	var others float64
-	for _, weight := range j.Weights[1:] {
-		others += weight
-	}
-	if share := j.Weights[0] / (j.Weights[0] + others); share < 0.4 || share > 0.6 {
+	if share := j.Weights[0] / total(j.Weights); share < 0.4 || share > 0.6 {
 		t.Errorf("the head gets %.2f of the rows, want about half", share)
+	}
+}
+
+// While it serves two hosts, the head does 80 rows a second, and each of them 30.
+func TestHeadTakesAllRowsBackIfItWasFasterAlone(t *testing.T) {
+	const mostly = 1900 * time.Millisecond
+	for name, c := range map[string]struct {
+		alone        float64
+		starved      time.Duration
+		othersGoIdle bool
+	}{
+		"it was faster alone":         {alone: 200, starved: mostly, othersGoIdle: true},
+		"it was slower alone":         {alone: 100, starved: mostly},
+		"it was never alone":          {starved: mostly},
+		"these rows just take longer": {alone: 200},
+	} {
+		j := Judge{Remote: remote(3), RowBytes: 1, Measured: Measured{Alone: c.alone}}
+		j.Plan = Plan{Readers: make([]bool, 3), Threads: 1, Stages: []Stage{{TileRows: 10, Runs: slices.Repeat([][]kernels.Rows{{{Hi: 1}}}, 3)}}}
+		host := Pace{Done: 60, Left: 2000, Busy: 2 * time.Second, Starved: c.starved, Moved: 60}
+		j.Hear(1, []Pace{host}, 2*time.Second)
+		j.Hear(2, []Pace{host}, 2*time.Second)
+
+		if got := j.Hear(0, []Pace{{Done: 160, Busy: 2 * time.Second}}, 2*time.Second); got != Again {
+			t.Fatalf("%s: verdict %d", name, got)
+		}
+		if idle := total(j.Weights) == j.Weights[0]; idle != c.othersGoIdle {
+			t.Errorf("%s: weights %v", name, j.Weights)
+		}
 	}
 }
 

@@ -169,10 +169,9 @@ func fedSpeed(paces []Pace) float64 {
 func concentrate(weights []float64, members []Pace, head int, units float64) {
 	const leastUnits, reserve = 8, 2
 	var starved []int
-	var pool, all float64
+	var pool float64
 	for m, weight := range weights {
-		all += weight
-		if members[m].IsStarved() {
+		if members[m].IsStarved() && weight > 0 {
 			starved, pool = append(starved, m), pool+weight
 		}
 	}
@@ -183,7 +182,7 @@ func concentrate(weights []float64, members []Pace, head int, units float64) {
 	if weights[head] > 0 && !members[head].IsStarved() {
 		speed = min(speed, weights[head])
 	}
-	needed := max(1, math.Floor(units*pool/all/leastUnits), math.Ceil(reserve*pool/speed))
+	needed := max(1, math.Floor(units*pool/total(weights)/leastUnits), math.Ceil(reserve*pool/speed))
 	if !(needed < float64(len(starved))) {
 		return
 	}

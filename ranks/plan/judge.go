@@ -22,7 +22,9 @@ type Measured struct {
 	Weights  []float64 // of the present plan, and after the verdict Again of the next one
 	Repeated float64   // the share of a remote INPUT that new plans have read again
 	Link     float64   // the bytes a second on the head's link, if it has been the limit; otherwise 0
-	Alone    float64   // the head's rows a second in this stage before other hosts got any; otherwise 0
+	// Alone is the head's rows a second before other hosts got any, if it began this stage alone.
+	// Otherwise it is 0. Tiles in turn are judged without it.
+	Alone float64
 }
 
 // Judge decides whether the rows of a stage should be shared out again. It serves one plan.
@@ -163,7 +165,10 @@ func (j *Judge) worthIt(now time.Duration) bool {
 	case j.Stage > 0 && (link == 0 || j.hasInput()): // the rows that change their member must travel
 		sooner -= seconds(left * sooner.Seconds() / end.Seconds() * j.RowBytes / known)
 	}
-	if j.Alone > total(next) && j.othersStarve() { // serving the others costs the head more than they give
+
+	// Serving the others may cost the head more than they give. They then get no more rows, also in
+	// later stages. A near tie goes to the head, since weights lowers the speeds of those that starve.
+	if j.Alone > total(next) && j.othersStarve() {
 		clear(next)
 		next[j.Head], sooner = j.Alone, end-seconds(left/j.Alone)
 	}
@@ -183,19 +188,23 @@ func (j *Judge) worthIt(now time.Duration) bool {
 	return true
 }
 
-// othersStarve reports whether there are other hosts, and all their members with rows starve.
+// othersStarve reports whether members on other hosts have had rows, and all of them starve.
 func (j *Judge) othersStarve() bool {
-	members := byMember(j.paces, j.Plan.Threads)
-	for m, isRemote := range j.Remote {
-		if isRemote && members[m].Busy > 0 && !members[m].IsStarved() {
-			return false
+	var working, starved int
+	for m, p := range byMember(j.paces, j.Plan.Threads) {
+		if j.Remote != nil && j.Remote[m] && p.Busy > 0 {
+			working++
+			if p.IsStarved() {
+				starved++
+			}
 		}
 	}
-	return j.Remote != nil
+	return working > 0 && starved == working
 }
 
-// withWarmHead returns the paces. If all fetchers wait for the head's link, it counts the head's first chunk rows twice. The head
-// computes them at about half of its later speed, since it serves the start of all fetchers at that time.
+// withWarmHead returns the paces, in which the head's rows are doubled, up to twice few. It does
+// its first rows at about half of its later speed if it serves the start of fetchers meanwhile.
+// That matters only if the other hosts starve.
 func (j *Judge) withWarmHead() []Pace {
 	if j.Stage > 0 || len(j.Plan.Fetchers) == 0 || !j.othersStarve() {
 		return j.paces

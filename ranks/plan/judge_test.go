@@ -103,6 +103,16 @@ func TestFewHostsFillASlowLink(t *testing.T) {
 	}
 }
 
+// The head waits for a store, and has just taken all rows back.
+func TestHostWithoutWeightGetsNoneOfTheHeads(t *testing.T) {
+	starved := Pace{Done: 100, Left: 500, Busy: 10 * time.Second, Starved: 9 * time.Second}
+	got := []float64{100, 0, 0, 0}
+	concentrate(got, slices.Repeat([]Pace{starved}, 4), 0, 10)
+	if want := []float64{100, 0, 0, 0}; !slices.Equal(got, want) {
+		t.Errorf("weights %v, want %v", got, want)
+	}
+}
+
 // The hosts have received 1,000 rows, and have hardly begun to compute them.
 func TestNoHostIsThoughtFasterThanTheHead(t *testing.T) {
 	receiving := Pace{Done: 1000, Left: 9000, Busy: time.Second, Starved: 990 * time.Millisecond}

@@ -28,8 +28,9 @@ func contiguousPlan(stage int, s kernels.Stage, j Job, need rowset.Set, former [
 		former = nil
 	}
 	borders, taken := j.shares(0, len(tiles), all, starts), make([]bool, len(tiles))
+	wants := func(l int) bool { return len(p.Runs[l]) < borders[l+1]-borders[l] }
 	take := func(l, from, end int) int {
-		for ; from < len(tiles) && tiles[from].Lo < end && len(p.Runs[l]) < borders[l+1]-borders[l]; from++ {
+		for ; from < len(tiles) && tiles[from].Lo < end && wants(l); from++ {
 			if !taken[from] {
 				taken[from], p.Runs[l] = true, append(p.Runs[l], tiles[from])
 			}
@@ -43,11 +44,14 @@ func contiguousPlan(stage int, s kernels.Stage, j Job, need rowset.Set, former [
 			after[l] = take(l, first, run.Hi)
 		}
 	}
-	for l, i := range after { // a longer run needs no further halo
-		for i < len(tiles) && !taken[i] && take(l, i, tiles[i].Hi) > i {
-			i++
+
+	// Threads that want more take the free tiles after their last run. A new run would need more halos.
+	for l, i := range after {
+		for i < len(tiles) && !taken[i] && wants(l) {
+			i = take(l, i, tiles[i].Hi)
 		}
 	}
+
 	next := 0
 	for l := range p.Runs {
 		next = take(l, next, s.Out.Height)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -246,6 +247,13 @@ func (c *cluster) checkAgainstWaiting(t *testing.T) error {
 	patient := c.schedule
 	patient.Waits = true
 	waited, _, broken := run(t, patient, c.want)
+
+	// Go's scheduler can decide whether there is a new plan, and so which rows the fault meets.
+	const mostTries = 50
+	for try := 1; try < mostTries && broken == nil && waited.plansBeforeFault() != c.plansBeforeFault(); try++ {
+		waited, _, broken = run(t, patient, c.want)
+	}
+
 	switch {
 	case broken != nil:
 		return broken
@@ -255,6 +263,11 @@ func (c *cluster) checkAgainstWaiting(t *testing.T) error {
 		return fmt.Errorf("the job took %v for %d tiles, but only %v for %d if it waits", c.took, c.tiles, waited.took, waited.tiles)
 	}
 	return nil
+}
+
+func (c *cluster) plansBeforeFault() int {
+	before, _, _ := strings.Cut(strings.Join(c.timeline, "\n"), "FAULT")
+	return strings.Count(before, "plan of epoch")
 }
 
 func TestOneLineSaysWhatWasSlow(t *testing.T) {

@@ -277,7 +277,13 @@ func (t *folderTarget) move() (err error) {
 	if err := os.Remove(filepath.Join(s.Draft, storage.MarkFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if err = s.Do(); errors.Is(err, fs.ErrExist) && !s.Replace { // another job was quicker
+
+	if files.MountAt(filepath.Dir(s.Folder.To)).UploadsLater() {
+		err = s.Copy(t.Roots)
+	} else {
+		err = s.Do()
+	}
+	if errors.Is(err, fs.ErrExist) && !s.Replace { // another job was quicker
 		return storage.Exists(t.Place(t.name))
 	}
 	return err

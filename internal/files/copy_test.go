@@ -1,0 +1,53 @@
+package files
+
+import (
+	"errors"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+func TestSwapThatCopies(t *testing.T) {
+	draft := map[string]string{".d/root": "new", ".d/0/new": "new"}
+	old := map[string]string{"a/root": "old", "a/0/old": "old"}
+	placed := map[string]string{"a/root": "new", "a/0/new": "new"}
+
+	for name, c := range map[string]struct {
+		old              map[string]string
+		replace, damaged bool
+		want             error
+	}{
+		"a new folder":     {},
+		"a replaced one":   {old: old, replace: true},
+		"one that is kept": {old: old, want: fs.ErrExist},
+		"a failed copy":    {damaged: true, want: fs.ErrNotExist},
+	} {
+		dir, all := t.TempDir(), maps.Clone(draft)
+		maps.Copy(all, c.old)
+		for name, text := range all {
+			path := filepath.Join(dir, name)
+			if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o777), os.WriteFile(path, []byte(text), 0o666)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if c.damaged {
+			if err := os.Symlink("missing", dir+"/.d/unreadable"); err != nil {
+				t.Fatal(err)
+			}
+		}
+
+		want := placed
+		if c.want != nil {
+			want = contents(t, dir)
+		}
+		s := Swap{Draft: dir + "/.d", Folder: Move{dir + "/.d", dir + "/a"}, Replace: c.replace}
+		if err := s.Copy([]string{"root"}); !errors.Is(err, c.want) {
+			t.Errorf("%s: %v, want %v", name, err, c.want)
+		}
+		if got := contents(t, dir); !maps.Equal(got, want) {
+			t.Errorf("%s: the files are %v, want %v", name, got, want)
+		}
+	}
+}

@@ -36,8 +36,8 @@ func (m Mount) WritesThrough() bool { return !m.Bucket || slices.Contains(sharin
 // TakesHosts reports whether several hosts may add files. s3fs uploads each before its close returns.
 func (m Mount) TakesHosts() bool { return m.WritesThrough() || m.Type == "s3fs" }
 
-// UploadsLater reports whether the mount uploads closed files in the background, as rclone does from its
-// cache. It must not rename a folder: files that arrive meanwhile keep their former path, and so do some in its cache.
+// UploadsLater reports whether the mount uploads closed files in the background, as rclone does from
+// its cache. Do not rename a folder there: files that arrive meanwhile keep their former path.
 func (m Mount) UploadsLater() bool { return m.Type == "rclone" && !m.InOrder }
 
 // tried has the results of MountAt by device, since each takes several requests.

@@ -279,7 +279,7 @@ func (t *folderTarget) move() (err error) {
 	}
 
 	if files.MountAt(filepath.Dir(s.Folder.To)).UploadsLater() {
-		err = s.Copy(t.Roots)
+		err = swapByCopy(s, t.Roots)
 	} else {
 		err = s.Do()
 	}

@@ -1,4 +1,4 @@
-package files
+package local
 
 import (
 	"errors"
@@ -6,10 +6,13 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
+
+	"halorun/internal/files"
 )
 
-func TestSwapThatCopies(t *testing.T) {
+func TestSwapByCopy(t *testing.T) {
 	draft := map[string]string{".d/root": "new", ".d/0/new": "new"}
 	old := map[string]string{"a/root": "old", "a/0/old": "old"}
 	placed := map[string]string{"a/root": "new", "a/0/new": "new"}
@@ -22,7 +25,7 @@ func TestSwapThatCopies(t *testing.T) {
 		"a new folder":     {},
 		"a replaced one":   {old: old, replace: true},
 		"one that is kept": {old: old, want: fs.ErrExist},
-		"a failed copy":    {damaged: true, want: fs.ErrNotExist},
+		"a failed copy":    {damaged: true, want: syscall.ELOOP},
 	} {
 		dir, all := t.TempDir(), maps.Clone(draft)
 		maps.Copy(all, c.old)
@@ -40,14 +43,30 @@ func TestSwapThatCopies(t *testing.T) {
 
 		want := placed
 		if c.want != nil {
-			want = contents(t, dir)
+			want = filesBelow(t, dir)
 		}
-		s := Swap{Draft: dir + "/.d", Folder: Move{dir + "/.d", dir + "/a"}, Replace: c.replace}
-		if err := s.Copy([]string{"root"}); !errors.Is(err, c.want) {
+		s := files.Swap{Draft: dir + "/.d", Folder: files.Move{From: dir + "/.d", To: dir + "/a"}, Replace: c.replace}
+		if err := swapByCopy(s, []string{"root"}); !errors.Is(err, c.want) {
 			t.Errorf("%s: %v, want %v", name, err, c.want)
 		}
-		if got := contents(t, dir); !maps.Equal(got, want) {
+		if got := filesBelow(t, dir); !maps.Equal(got, want) {
 			t.Errorf("%s: the files are %v, want %v", name, got, want)
 		}
 	}
+}
+
+// filesBelow returns the content of each file by its relative name.
+func filesBelow(t *testing.T, dir string) map[string]string {
+	all := make(map[string]string)
+	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, e fs.DirEntry, err error) error {
+		if err == nil && !e.IsDir() {
+			b, _ := os.ReadFile(filepath.Join(dir, name))
+			all[name] = string(b)
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return all
 }

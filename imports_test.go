@@ -178,7 +178,7 @@ var portable = strings.Fields(`
 	MAP_SHARED MSG_NOSIGNAL Mmap Mprotect Munmap OPOST O_ACCMODE O_CLOEXEC O_CREAT O_DIRECTORY O_EXCL O_NOCTTY
 	O_NOFOLLOW O_NONBLOCK O_RDONLY O_RDWR O_WRONLY Open Openat PROT_NONE PROT_READ PROT_WRITE
 	ParseSocketControlMessage ParseUnixRights RLIMIT_AS RLIMIT_CORE RLIMIT_CPU RLIM_INFINITY
-	RUSAGE_CHILDREN RUSAGE_SELF RawConn Read Recvmsg Rename Rlimit Rusage SEEK_HOLE SHUT_RDWR
+	RUSAGE_CHILDREN RUSAGE_SELF RawConn Read Recvmsg Rename Rlimit Rmdir Rusage SEEK_HOLE SHUT_RDWR
 	SOL_SOCKET SO_TYPE S_IFCHR S_IFDIR S_IFIFO S_IFMT S_IFREG S_IFSOCK Seek Sendmsg SetNonblock Setrlimit Setsid Setxattr
 	Shutdown Signal SignalName SockaddrUnix Stat Stat_t SysProcAttr TIOCGPGRP TIOCGWINSZ Termios
 	Uname UnixRights Unlinkat Utimes Utsname VMIN VTIME W_OK WaitStatus Write X_OK`)

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"testing"
 
@@ -51,6 +52,34 @@ func TestSwapByCopy(t *testing.T) {
 		}
 		if got := filesBelow(t, dir); !maps.Equal(got, want) {
 			t.Errorf("%s: the files are %v, want %v", name, got, want)
+		}
+	}
+}
+
+// A copy that stops at any file has brought only those that should arrive before it.
+func TestMetadataIsCopiedLast(t *testing.T) {
+	order := []string{"z/chunk", "0/.zarray", "z/root", "root"}
+	for stop, unreadable := range order {
+		from, to := t.TempDir(), t.TempDir()
+		for _, name := range order {
+			path := filepath.Join(from, name)
+			err := os.MkdirAll(filepath.Dir(path), 0o777)
+			if name == unreadable {
+				err = errors.Join(err, os.Symlink(path, path))
+			} else {
+				err = errors.Join(err, os.WriteFile(path, nil, 0o666))
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+
+		if err := copyEntries(from, to, []string{"root"}); !errors.Is(err, syscall.ELOOP) {
+			t.Errorf("at %s: %v, want %v", unreadable, err, syscall.ELOOP)
+		}
+		got, want := slices.Sorted(maps.Keys(filesBelow(t, to))), slices.Sorted(slices.Values(order[:stop]))
+		if !slices.Equal(got, want) {
+			t.Errorf("at %s: the files are %v, want %v", unreadable, got, want)
 		}
 	}
 }

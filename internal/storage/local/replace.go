@@ -297,6 +297,6 @@ func removeLedger(draft string) error {
 		if err == nil || pause > 5*time.Second {
 			return err
 		}
-		time.Sleep(pause)
+		time.Sleep(pause) // no event tells when another host has closed its file
 	}
 }

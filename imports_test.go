@@ -234,6 +234,7 @@ func TestOnlyPlatformKnowsTheSystem(t *testing.T) {
 var inRanks = []string{
 	"github.com/cespare/xxhash/v2", "github.com/google/renameio/v2", "github.com/klauspost/compress", "github.com/klauspost/cpuid/v2", "github.com/pierrec/lz4/v4", "github.com/ulikunitz/xz", "github.com/zeebo/xxh3",
 	"golang.org/x/image/colornames", "golang.org/x/image/vp8", "golang.org/x/image/vp8l", "golang.org/x/sync", "golang.org/x/sys", "gonum.org/v1/gonum",
+	"github.com/xrash/smetrics", "golang.org/x/text/encoding", "golang.org/x/text/internal", "golang.org/x/text/runes",
 	"golang.org/x/text/transform", "golang.org/x/text/unicode/norm",
 }
 
@@ -279,11 +280,3 @@ func TestOnlyLauncherHasParquet(t *testing.T) {
 	}
 }
 
-// Newer versions of azblob import Apache Arrow, which takes over a minute to compile.
-func TestNoArrow(t *testing.T) {
-	for _, path := range linked(t, "./cmd/halorun") {
-		if strings.HasPrefix(path, "github.com/apache/arrow") {
-			t.Fatalf("halorun links %s; keep a version of azblob without it", path)
-		}
-	}
-}

@@ -79,7 +79,7 @@ func TestParseErrors(t *testing.T) {
 		"a;reboot":                     `f:1: "reboot" slots=N`,
 		"a,2":                          `f:1: "2" slots=N`,
 		"a$(x)":                        `f:1: "a$(x)"`,
-		"a\x00b":                       `f:1: "a\x00b"`,
+		"a\x00b":                       "line 1: it has a zero byte",
 		"hôte":                         `f:1: "hôte"`,
 		"fe80::1%a;b":                  `f:1: "b" slots=N`,
 		"vm[1-":                        "f:1: vm[1- [1-16]",

@@ -70,7 +70,7 @@ func (p *Parser) Parse(r io.Reader, name string) ([]Host, error) {
 	limited := &io.LimitedReader{R: r, N: maxFile + 1}
 	lines := bufio.NewScanner(plaintext.NewReader(limited))
 	lines.Buffer(nil, maxLine)
-	for n := 1; lines.Scan(); n++ {
+	for n := 1; lines.Scan() && lines.Err() == nil; n++ {
 		if b := lines.Bytes(); len(b) == 0 || b[0] == '#' {
 			continue
 		}

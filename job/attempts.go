@@ -23,7 +23,8 @@ func removeAttempts(ctx context.Context, r *run, own *jobs.Job) {
 		if old.ID == r.report.Job || old.Output != own.Output || old.Foreign {
 			continue
 		}
-		isSame := isSameJob(own, old) && len(changes(rec.settingsOf(old), r.Settings())) == 0
+		rec.upgrade(ctx, old)
+		isSame := isSameJob(own, old) && len(changes(old.Settings, r.Settings())) == 0
 		if isSame && r.place().Remove(ctx, old.ID) == nil {
 			continue
 		}

@@ -72,6 +72,7 @@ func withLargeInput(s *imageSite) {
 // Each change is one that only a single check can notice. No refusal loses the earlier job.
 func TestResumeNoticesEachChange(t *testing.T) {
 	recorded := func(change func(*jobs.Job)) siteChange { return func(s *imageSite) { s.editJob(change) } }
+	olderCompressor := recorded(func(j *jobs.Job) { delete(j.Revisions, "compression") })
 	named := func(s *imageSite) { s.Checkpoint.ID = s.jobs()[0].ID }
 	sampled := func(s *imageSite) { s.Checkpoint.Full = false }
 	otherInput := func(s *imageSite) { s.Input = s.write("copy.pgm", rampPGM(4)) }
@@ -86,6 +87,10 @@ func TestResumeNoticesEachChange(t *testing.T) {
 		"nothing, by ID": {nil, named, continued},
 		"the version":    {nil, recorded(func(j *jobs.Job) { j.Version = "0.1" }), continued},
 		"the revisions":  {nil, recorded(func(j *jobs.Job) { j.Revisions["checkpoints"]++ }), restarted},
+
+		"the compressor of a PNG":  {withOutput("out.png"), olderCompressor, restarted},
+		"the compressor of a JPEG": {withOutput("out.jpg"), olderCompressor, continued},
+		"the compressor of a Zarr": {withOutput("out.zarr"), olderCompressor, continued},
 
 		"the size":                   {nil, recorded(func(j *jobs.Job) { j.Size++ }), refusedInput},
 		"the date":                   {nil, touching("in.pgm"), refusedInput},

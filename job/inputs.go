@@ -135,7 +135,7 @@ func (in *inputList) findFiles(ctx context.Context, found listing.Find, unreadab
 	case m.List == "":
 		return in.source.search(ctx, in, found, unreadable)
 	case m.List == "-":
-		return asInputError(in.catalog.Read(in.stdin, m.End, m.Dir, resolveListedName, found))
+		return asInputError(in.catalog.Read(in.stdin, m.End, m.Dir, found))
 	}
 	list, err := in.source.openList(ctx, in)
 	if err != nil {
@@ -147,10 +147,10 @@ func (in *inputList) findFiles(ctx context.Context, found listing.Find, unreadab
 	// on their order. The second one reports errors.
 	text, err := io.ReadAll(io.LimitReader(list, maxList))
 	if bytes.Contains(text, []byte("?")) {
-		_ = in.catalog.Read(bytes.NewReader(text), m.End, m.Dir, resolveListedName, func(_, _ string) error { return nil })
+		_ = in.catalog.Read(bytes.NewReader(text), m.End, m.Dir, func(_, _ string) error { return nil })
 	}
 	if err == nil {
-		err = in.catalog.Read(io.MultiReader(bytes.NewReader(text), list), m.End, m.Dir, resolveListedName, found)
+		err = in.catalog.Read(io.MultiReader(bytes.NewReader(text), list), m.End, m.Dir, found)
 	}
 	if err != nil && !isA[*listing.Clash](err) {
 		return &raster.InputError{Name: m.List, Err: err}

@@ -119,28 +119,11 @@ func (d diskOutput) overwrittenInput(ctx context.Context, output string, set *li
 
 // recordLinks adds the files of INPUT to the description of a new job.
 func (rec *jobRecord) recordLinks(ctx context.Context, set *links.Set) (err error) {
-	rec.job.Links = recordOf(set)
-	rec.change = func(old *jobs.Job) error {
-		if set.HadSum(ctx, rec.Store, old.Links.Sum) {
-			return nil
-		}
-		if rec.namesMoreFiles(old, old.Links, set) {
-			old.Sample = rec.job.Sample
-			return nil
-		}
-		return rec.inputError(rec.linksChanged(ctx, old.ID, old.Links, set))
-	}
+	rec.input, rec.job.Links = set, recordOf(set)
 	if rec.job.Full, err = rec.hasher().linksSum(ctx, set); err != nil {
 		return rec.inputError(err)
 	}
 	return nil
-}
-
-// namesMoreFiles reports whether the reader of an earlier version has named only some files of a Set,
-// and none was touched since its job began.
-func (rec *jobRecord) namesMoreFiles(old *jobs.Job, named jobs.Links, set *links.Set) bool {
-	untouched := max(set.ChangeTime, set.ModTime) < old.Begun.UnixNano()
-	return rec.Read.Reader != nil && old.Version != rec.job.Version && set.Files > named.Files && untouched
 }
 
 func recordOf(set *links.Set) jobs.Links {

@@ -40,11 +40,11 @@ func TestSourcesInTheWorkingDirectory(t *testing.T) {
 		t.Errorf("the checksum stays %q", after)
 	}
 	k, _ := describe(t.TempDir())
-	if err := k.change(old.job); !strings.HasSuffix(err.Error(), " in "+dir) {
+	if err := k.linksChanged(t.Context(), old.job.ID, old.job.Links, k.input); !strings.HasSuffix(err.Error(), " in "+dir) {
 		t.Error(err)
 	}
 	write("a.pgm", "P5 1 1 255 longer")
-	if err := k.change(old.job); !testfacts.States(err, "--remove") {
+	if err := k.linksChanged(t.Context(), old.job.ID, old.job.Links, k.input); !testfacts.States(err, "--remove") {
 		t.Errorf("files that have changed in the original directory, too: %v", err)
 	}
 }

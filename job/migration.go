@@ -13,47 +13,18 @@ import (
 	"halorun/internal/rowset"
 	"halorun/job/listing"
 	"halorun/kernels"
-	"halorun/launcher/jobs"
 	"halorun/ranks/folder"
 )
 
-// This file resumes jobs of an old version of Halorun, which is named by its commit, 1327e39.
+// This file takes over the finished pages of the release 1327e39. Package migrations upgrades its records.
 //
 // That version ran a stack as a batch. Ranks wrote each page to a work folder, and a journal
 // recorded it. Such a job continues as a job on one image, with recipe.PageFiles. It keeps the
 // journal and the work folder until it is over, and each attempt checks the pages again.
 
-// pagesFolder returns the work folder of a job on one image, or "" unless version 1327e39 began it as a stack.
-func (rec *jobRecord) pagesFolder(j *jobs.Job) string {
-	for _, path := range slices.Backward(j.Remove) { // the temporary folder within it comes first
-		if named, _ := filepath.Match(folder.TempName("????????"), filepath.Base(path)); named && rec.Many == nil && filepath.IsAbs(path) {
-			return path
-		}
-	}
-	return ""
-}
-
 // oldDrafts returns the temporary files of the earlier attempt, except the work folder with the pages.
 func (rec *jobRecord) oldDrafts() []string {
 	return slices.DeleteFunc(slices.Clone(rec.job.Remove), func(path string) bool { return path == rec.pages })
-}
-
-// migrate completes the description of a stack of version 1327e39 from that of the new job. It ignores other jobs.
-func (rec *jobRecord) migrate(old *jobs.Job) {
-	if old.Sample != nil || old.Settings["page"] != "all" || rec.pagesFolder(old) == "" {
-		return
-	}
-	// The journal says which pages are from this INPUT and these revisions.
-	now := rec.job
-	old.Size, old.ModTime, old.Sample, old.Revisions = now.Size, now.ModTime, now.Sample, now.Revisions
-	if old.Links.Sum == "" {
-		old.Links, old.Full = now.Links, now.Full
-	}
-	old.Rows, old.Done = now.Rows, old.Done*now.Rows/max(1, old.Rows)
-	old.Ops, old.Open = old.OpenOps(), nil
-	if rec.Settings()["page"] == "" { // every stack had this setting
-		delete(old.Settings, "page")
-	}
 }
 
 // adoptPages gives the ranks the pages in the record's work folder. rec may be nil.

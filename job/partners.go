@@ -127,15 +127,6 @@ func (rec *jobRecord) checkPartners(ctx context.Context, old *jobs.Job) error {
 		return optionErrorf("", "the record of job %s does not describe its partners; remove that job first: '%s'", old.ID, rec.removeCommand(old.ID))
 	}
 	for i, p := range rec.partners {
-		// Earlier versions have recorded only the root of the files that a reader names.
-		hadFewer := (old.With[i].Links.Sum == p.RootSum || rec.namesMoreFiles(old, old.With[i].Links, p.Files)) && !p.HasWorldFile
-		if hadFewer && max(p.Files.ModTime, p.Files.ChangeTime) < old.Begun.UnixNano() {
-			old.With[i].Links, old.With[i].Full = rec.job.With[i].Links, rec.job.With[i].Full
-		}
-		if p.Files.List != nil && old.Version != rec.job.Version { // as for a stack of files in resumeEarlier
-			old.With[i].Sample = rec.job.With[i].Sample
-		}
-
 		var err error
 		switch was, is := old.With[i], rec.job.With[i]; {
 		case was.Links.Sum != is.Links.Sum && !p.Files.Single:

@@ -37,15 +37,15 @@ type jobRecord struct {
 	*Request
 	disk        disk
 	stepTimeout time.Duration
-	hung        atomic.Bool               // the latest step did not end in time
-	job         *jobs.Job                 // owned by the steps once there are any
-	found       bool                      // this job continues an earlier one
-	hadHosts    bool                      // that one ran on other hosts
-	runsCode    bool                      // of python or exec, whose work is always worth keeping
-	eager       bool                      // the job is a stack, which keeps each finished plane from the start
-	change      func(old *jobs.Job) error // says how the files of INPUT differ, if they do; nil unless it is one image of many files
-	inputTag    string                    // the version of INPUT or of its root file, if its store has versions
-	partners    links.Partners            // of a job on one image
+	hung        atomic.Bool    // the latest step did not end in time
+	job         *jobs.Job      // owned by the steps once there are any
+	found       bool           // this job continues an earlier one
+	hadHosts    bool           // that one ran on other hosts
+	runsCode    bool           // of python or exec, whose work is always worth keeping
+	eager       bool           // the job is a stack, which keeps each finished plane from the start
+	input       *links.Set     // nil unless INPUT is one image of many files
+	inputTag    string         // the version of INPUT or of its root file, if its store has versions
+	partners    links.Partners // of a job on one image
 	owner       *ownership
 	holder      holder // keeps other processes out
 	left        bool   // after end: the drafts must stay, resumable or not

@@ -1,9 +1,9 @@
 package job
 
 import (
-	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -18,11 +18,13 @@ import (
 	"halorun/internal/files"
 	"halorun/internal/notice"
 	"halorun/internal/platform"
+	"halorun/internal/raster"
 	"halorun/internal/readable"
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/internal/storage/lease"
 	"halorun/internal/version"
+	"halorun/job/migrations"
 	"halorun/kernels"
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe/messages"
@@ -70,7 +72,12 @@ func (r *run) openRecord(ctx context.Context, img *image) (*jobRecord, error) {
 		return nil, err
 	}
 
-	// Otherwise it may continue an earlier attempt.
+	// Otherwise it may continue an earlier attempt. Only the pieces of an unfinished file depend on the compressor.
+	if img.JoinsCompressedPieces() {
+		rec.job.Revisions["compression"] = raster.CompressorRevision
+		identity := sha256.Sum256(fmt.Append(rec.job.Ledger, raster.CompressorRevision))
+		rec.job.Ledger = identity[:]
+	}
 	if err := r.initRecord(ctx, rec); err != nil {
 		return nil, err
 	}
@@ -178,19 +185,8 @@ func (rec *jobRecord) resumeEarlier(ctx context.Context) error {
 	changed := func(format string, args ...any) error {
 		return rec.inputError(rec.changedSince(old.ID, fmt.Sprintf(format, args...)))
 	}
-	if rec.change != nil && old.Links.Sum != rec.job.Links.Sum {
-		if err := rec.change(old); err != nil {
-			return err
-		}
-		old.Links, old.Full = rec.job.Links, rec.job.Full
-	}
-	// The root of a stack of files is what one version has found out about them. Links covers the files themselves.
-	if rec.Read.Along != "" && old.Version != rec.job.Version && old.Links.Began == 0 {
-		old.Size, old.Sample = rec.job.Size, rec.job.Sample
-	}
-	// A reader now names files that Links has covered before.
-	if rec.Read.Reader != nil && old.Version != rec.job.Version && bytes.HasPrefix(rec.job.Sample, old.Sample) {
-		old.Sample = rec.job.Sample
+	if rec.input != nil && old.Links.Sum != rec.job.Links.Sum {
+		return rec.inputError(rec.linksChanged(ctx, old.ID, old.Links, rec.input))
 	}
 	switch {
 	case old.Size != rec.job.Size:
@@ -200,14 +196,14 @@ func (rec *jobRecord) resumeEarlier(ctx context.Context) error {
 	case !old.ModTime.Equal(rec.job.ModTime) && rec.inputTag == "": // otherwise Sample has the Tag
 		return changed("it was modified at %s", rec.job.ModTime.Format(time.DateTime))
 	}
-	if changes := changes(rec.settingsOf(old), rec.Settings()); len(changes) > 0 {
+	if changes := changes(old.Settings, rec.Settings()); len(changes) > 0 {
 		return &Changed{old.ID, changes}
 	}
 	if err := rec.checkPartners(ctx, old); err != nil {
 		return err
 	}
 	if changed := recipe.Revisions(rec.job.Revisions).Changed(old.Revisions); len(changed) > 0 {
-		rec.warnf("job %s starts from the beginning: this version of Halorun gives different results than version %s (%s)", old.ID, old.Version, strings.Join(changed, ", "))
+		rec.warnf("job %s starts from the beginning: this version of Halorun writes other bytes than version %s (%s)", old.ID, old.Version, strings.Join(changed, ", "))
 		return rec.restart(ctx, old)
 	}
 	if rec.Checkpoint.Full && old.Full == "" && !storage.IsAddress(old.Input) {
@@ -216,9 +212,23 @@ func (rec *jobRecord) resumeEarlier(ctx context.Context) error {
 	if kernels.RunsCode(old.Ops) {
 		old.Ops = rec.job.Ops // with the new timeouts
 	}
-	rec.job, rec.found, rec.pages = old, true, rec.pagesFolder(old)
+	rec.job, rec.found = old, true
+	if rec.Many == nil {
+		rec.pages = migrations.PagesFolder(old)
+	}
 	rec.phase.Store(upToDate)
 	return nil
+}
+
+// upgrade applies all migrations to a record that was just read, unless it is that of other files.
+func (rec *jobRecord) upgrade(ctx context.Context, old *jobs.Job) {
+	if !haveSameFiles(rec.job, old) {
+		return
+	}
+	migrations.Present{
+		Job: rec.job, Settings: rec.Settings(), SettingsOf: rec.Checkpoint.Settings, Read: rec.Read, Store: rec.Store,
+		Many: rec.Many != nil, Input: rec.input, Partners: rec.partners,
+	}.Upgrade(ctx, old)
 }
 
 // changedSince returns the error about an input that differs from that of an earlier job.
@@ -233,14 +243,6 @@ func (rec *jobRecord) removeCommand(id string) string {
 		where = "--checkpoint-dir " + readable.Shell(rec.Checkpoint.Root) + " "
 	}
 	return "halorun jobs " + where + "--remove " + id
-}
-
-// settingsOf returns the settings with which a job was started.
-func (rec *jobRecord) settingsOf(j *jobs.Job) map[string]string {
-	if j.Settings == nil && rec.Checkpoint.Settings != nil {
-		return rec.Checkpoint.Settings(j.Flags)
-	}
-	return j.Settings
 }
 
 func (rec *jobRecord) warnf(format string, args ...any) {
@@ -274,7 +276,7 @@ func (rec *jobRecord) earlierJob(ctx context.Context) (*jobs.Job, error) {
 		case err != nil:
 			return nil, &OptionError{Err: err}
 		}
-		rec.migrate(old)
+		rec.upgrade(ctx, old)
 		if !sameOps(old) {
 			return nil, optionErrorf("", "job %s was started with a different INPUT, OUTPUT or operations", old.ID)
 		}
@@ -290,10 +292,10 @@ func (rec *jobRecord) earlierJob(ctx context.Context) (*jobs.Job, error) {
 		return nil, err
 	}
 	for _, old := range all {
-		rec.migrate(old)
+		rec.upgrade(ctx, old)
 	}
 	// Prefer a job that was started with the same settings.
-	i := slices.IndexFunc(all, func(j *jobs.Job) bool { return same(j) && len(changes(rec.settingsOf(j), rec.Settings())) == 0 })
+	i := slices.IndexFunc(all, func(j *jobs.Job) bool { return same(j) && len(changes(j.Settings, rec.Settings())) == 0 })
 	if i < 0 {
 		i = slices.IndexFunc(all, same)
 	}

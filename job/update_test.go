@@ -266,8 +266,8 @@ func TestOnlyOldStacksMigrate(t *testing.T) {
 		old, o := &jobs.Job{Settings: map[string]string{"page": "all"}, Remove: []string{work}, Rows: 4, Done: 1}, new(Request)
 		c.change(old, o)
 		rec := newRun(o.withDefaults(), nil).owner.newRecord()
-		rec.job = &jobs.Job{Size: 7, Sample: []byte{2}, Rows: 40, Full: "new"}
-		rec.migrate(old)
+		rec.job = &jobs.Job{Size: 7, Sample: []byte{2}, Rows: 40, Full: "new", Version: "2"}
+		rec.upgrade(t.Context(), old)
 		if migrated := old.Size == 7; migrated != c.migrates {
 			t.Errorf("%s: it migrates: %t", name, migrated)
 		} else if migrated && (old.Done != 10 || old.Full != "new" || len(old.Settings) > 0) {
@@ -278,8 +278,8 @@ func TestOnlyOldStacksMigrate(t *testing.T) {
 	old := &jobs.Job{Settings: map[string]string{"page": "all"}, Remove: []string{work}}
 	old.Links.Sum = "old"
 	rec := newRun(Request{}.withDefaults(), nil).owner.newRecord()
-	rec.job = new(jobs.Job)
-	rec.migrate(old)
+	rec.job = &jobs.Job{Version: "2"}
+	rec.upgrade(t.Context(), old)
 	if old.Links.Sum != "old" {
 		t.Error("a change of the files of INPUT would go unnoticed")
 	}

@@ -1,7 +1,6 @@
 package kernels
 
 import (
-	"cmp"
 	"errors"
 	"slices"
 
@@ -114,9 +113,6 @@ func awaitsOperand(arg string) bool {
 	return named(arg) == registry["calc"] && formula.NeedsOperand(arg)
 }
 
-// Needs returns the bands of its input that the chain uses, from 1, or nil for all.
-func (c Chain) Needs() []int { return c.NeedsOf(nil) }
-
 // NeedsOf returns the bands of its input that the chain uses, from 1, or nil for all. It takes the
 // names of the input's bands and of its partners.
 func (c Chain) NeedsOf(names []string, partners ...string) []int {
@@ -136,12 +132,6 @@ func (c Chain) Uses(partners ...string) *formula.Uses {
 		return &formula.Uses{Bands: f.Bands(), Names: f.Names(partners...)}
 	}
 	return nil
-}
-
-// NamesBands reports whether a formula in the arguments of Parse has the name of a band. Any name
-// counts, except the names of the given partners.
-func NamesBands(args []string, partners ...string) bool {
-	return skim(args, false).NamesBands(partners...)
 }
 
 // NamesBands reports whether a formula of the chain has the name of a band. Any name counts, except those of the given
@@ -200,7 +190,7 @@ func (c Call) Calculated() []int {
 	return nil
 }
 
-// OnNeeded returns the chain for an input that has only the bands of Needs, which must not be nil. A chain
+// OnNeeded returns the chain for an input that has only the bands of NeedsOf, which must not be nil. A chain
 // that names bands must be adapted first.
 func (c Chain) OnNeeded() Chain {
 	first := c[0].with("expr", value{text: c[0].formula().Renumbered()})
@@ -218,16 +208,15 @@ type calculation struct {
 	program *formula.Program
 }
 
-// noteRounding sets Stage.floated for a calculation, which makes samples float32 by itself. It returns
-// the watch input, extended by one for each part of a pixel whose samples may be rounded.
+// noteRounding is for a calculation, which makes samples float32 by itself. It returns the watch input,
+// extended by one for each part of a pixel whose samples may be rounded.
 func (l stageList) noteRounding(ops []Op, with Partners, input *watch) *watch {
 	for _, op := range ops {
 		c, ok := op.(calculation)
 		if !ok {
 			continue
 		}
-		last, rounded := &l[len(l)-1], c.program.Rounds()
-		last.floated = cmp.Or(last.floated, rounded)
+		rounded := c.program.Rounds()
 		for _, of := range partsOf(l.out(), l.pixel(), with) {
 			if of.InPixel.Type == rounded {
 				input = roundingWatch(of, input)

@@ -202,7 +202,11 @@ func (k *kernelRows) kernel() (*mat.Dense, error) {
 // entries between semicolons, tabs, commas or white space. # starts a comment. Lines of text above the
 // numbers and empty cells around them do not count.
 func parseKernelFile(b []byte) (*mat.Dense, error) {
-	lines := kernelLines(string(plaintext.Decode(b)))
+	text, err := plaintext.Decode(b)
+	if err != nil {
+		return nil, err
+	}
+	lines := kernelLines(string(text))
 	if len(lines) == 0 {
 		return nil, errors.New("file contains no numbers")
 	}

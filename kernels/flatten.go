@@ -11,10 +11,6 @@ import (
 	"halorun/kernels/internal/vec"
 )
 
-// AddsTransparency reports whether the chain adds pixels that are not opaque to an 8-bit image with
-// alpha.
-func (c Chain) AddsTransparency() bool { return c.AddsTransparencyTo(dtype.Uint8) }
-
 // AddsTransparencyTo reports whether the chain adds pixels that are not opaque to an image with alpha.
 func (c Chain) AddsTransparencyTo(t dtype.Type) bool {
 	for _, call := range c {

@@ -88,9 +88,6 @@ func buildGrid(name string) func(Args, int) ([]Op, error) {
 	}
 }
 
-// NewGrid returns the grid for a job that has no partners, and says nothing about missing pixels.
-func NewGrid(code UserCode, in Shape, p Pixel) *Grid { return Holes{}.NewGrid(code, in, p, nil) }
-
 // NewGrid returns the grid for an image whose rows may have partners. The rows of the result have none.
 func (h Holes) NewGrid(code UserCode, in Shape, p Pixel, with Partners) *Grid {
 	g := &Grid{

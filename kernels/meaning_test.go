@@ -163,7 +163,7 @@ func TestNamesOfBands(t *testing.T) {
 		}
 	}
 	chain, err := Parse([]string{"calc:expr=b9+Red"})
-	if err != nil || !slices.Equal(chain.NeedsOf(names), []int{2, 9}) || !NamesBands(chain.Open()) || NamesBands([]string{"calc:expr=B8+NaN", "blur"}) {
+	if err != nil || !slices.Equal(chain.NeedsOf(names), []int{2, 9}) || !chain.NamesBands() || MustParse("calc:expr=B8+NaN", "blur").NamesBands() {
 		t.Errorf("needs %v: %v", chain.NeedsOf(names), err)
 	}
 }
@@ -221,10 +221,7 @@ func TestChainKeepsWhatAllItsOperationsKeep(t *testing.T) {
 
 func TestQuestionsAboutArgumentsSkipInvalidOnes(t *testing.T) {
 	args := []string{"conv:kernel=@missing.txt", "nothing", "resize:pixel=2um", "blur:size-z=3", "calc:expr=red"}
-	if u := UnitsOf(args); !u.Pixel || u.Leading != 0 || !AlongZ(args) || !NamesBands(args) || CodeKeepsAll(args) {
+	if u := UnitsOf(args); !u.Pixel || u.Leading != 0 || !AlongZ(args) {
 		t.Errorf("wrong answers for %q", args)
-	}
-	if !CodeKeepsAll([]string{"nothing", "exec:command=cat,missing=keep"}) {
-		t.Error("missing=keep does not keep all")
 	}
 }

@@ -135,13 +135,6 @@ func lesserMedian(samples []float64) float64 {
 	return samples[middle]
 }
 
-// SortsAcross reports whether SortAcross is faster for a type than selecting the median of each column.
-func SortsAcross(t dtype.Type, rows int) bool { return rank.SortsFaster(t, rows) }
-
-// SortAcross sorts each column of samples, so that rows[0] gets the least. A NaN spreads to its whole column. The rows
-// and spare have the same length, which is not 0, and may change places. The type must be one that Computes.
-func SortAcross(t dtype.Type, rows [][]byte, spare []byte) { rank.SortColumns(t, rows, spare) }
-
 // cuboidMedian is the median of a window of several planes. Its fast paths are those of medianFilter. They get the rows
 // of all planes interleaved, so a window is a rectangle that moves down by one row of each plane at a time.
 type cuboidMedian struct {
@@ -154,7 +147,7 @@ func (m cuboidMedian) Reference(in Planes) Planes { return m.ReferencePlanes([]P
 
 // hasNetwork reports whether windows without missing samples are sorted with vector instructions.
 func (m cuboidMedian) hasNetwork() bool {
-	return m.size == 1 && SortsAcross(m.pixel.Type, m.depth()) || m.size == 3 && m.depth() == 3 && rank.HasMedianNetwork(3)
+	return m.size == 1 && rank.SortsFaster(m.pixel.Type, m.depth()) || m.size == 3 && m.depth() == 3 && rank.HasMedianNetwork(3)
 }
 
 // samples implements sampler.

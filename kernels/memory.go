@@ -102,9 +102,6 @@ func tileRows(s Stage) int { return max(1, tileBytes/max(1, s.Out.RowBytes())) }
 // Out returns the shape of the result.
 func (r *Runner) Out() Shape { return r.stages[len(r.stages)-1].Out }
 
-// OutPixel returns the pixel of the result.
-func (r *Runner) OutPixel() Pixel { return r.stages[len(r.stages)-1].OutPixel }
-
 // Run computes the result for the image src into dst. Both have one slice for each row, and
 // must not overlap.
 func (r *Runner) Run(dst, src [][]byte) error {

@@ -120,11 +120,6 @@ func (c Chain) texts(open bool) []string {
 	return ops
 }
 
-// KeepsDepth reports whether any argument of Parse names an operation with Definition.KeepsDepth.
-func KeepsDepth(args []string) bool {
-	return slices.ContainsFunc(args, func(arg string) bool { def := named(arg); return def != nil && def.KeepsDepth })
-}
-
 // named returns the operation that an argument of Parse names, or nil.
 func named(arg string) *Definition {
 	name, _, _ := strings.Cut(arg, ":")

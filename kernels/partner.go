@@ -1,7 +1,6 @@
 package kernels
 
 import (
-	"cmp"
 	"slices"
 
 	"halorun/internal/notice"
@@ -205,7 +204,7 @@ func (l *stageList) addParts(parts []part) {
 		return
 	}
 	last := &(*l)[len(*l)-1]
-	last.floated, last.notices = cmp.Or(last.floated, parts[0].floated), append(last.notices, parts[0].notices...)
+	last.notices = append(last.notices, parts[0].notices...)
 	op := newSideBySide(l.out(), parts)
 	if op.out == op.in && !slices.ContainsFunc(parts, part.Computes) {
 		return

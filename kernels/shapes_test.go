@@ -97,7 +97,7 @@ func TestShrunk(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := chain.Shrunk(in).Stages(small)
+		got, err := chain.Pinned(in).Stages(small)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -283,7 +283,7 @@ func cutAlongZ(parts []part) (before, along, after []part) {
 		i := slices.IndexFunc(p.Steps, Step.IsVolumetric)
 		if i >= 0 {
 			first, rest = p.Around(i)
-			first.floated, first.notices = p.floated, p.notices
+			first.notices = p.notices
 			step = stageOf(first.Out, first.OutPixel, p.Steps[i].Op)
 		}
 		before, along, after = appendPart(before, first), appendPart(along, step), appendPart(after, rest)

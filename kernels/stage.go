@@ -1,7 +1,6 @@
 package kernels
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -29,23 +28,11 @@ type Stage struct {
 	// Joins counts the further stages that version 0.5 had in place of this one. Checkpoints still number the stages in that way.
 	Joins int
 
-	floated dtype.Type // the first type that was made float32 for arithmetic; else uint8
 	notices []surprise // those that do not depend on samples
 	// sparse, unless nil, returns what is needed of the input of each step up to a Grid, and of their result.
 	sparse func() []Sparse
 	duties *duties    // nil unless the stage is from StagesWith
 	empty  *emptiness // where the result is constant; nil unless Within has found that
-}
-
-// Floated returns the first type of samples that the stages make float32, because operations do not compute with it.
-// Jobs do not use it: they watch whether a sample is rounded.
-func Floated(stages []Stage) (t dtype.Type, ok bool) {
-	for _, s := range stages {
-		if !s.floated.Computes() {
-			return s.floated, true
-		}
-	}
-	return t, false
 }
 
 // Computes reports whether the stage changes its input. Otherwise it copies it.
@@ -216,10 +203,7 @@ func (l *stageList) makeComputable(call Call) error {
 	}
 	op := computable(p)
 	op.watch = roundingWatch(partsOf(l.out(), p, nil)[0], nil)
-	err := l.addAll(call.Def, respect{nodata: true}, op)
-	last := &(*l)[len(*l)-1]
-	last.floated = cmp.Or(last.floated, p.Type)
-	return err
+	return l.addAll(call.Def, respect{nodata: true}, op)
 }
 
 // addForEachBand adds the op that does to each band what a definition does to a grey image.

@@ -58,15 +58,6 @@ func (c Chain) Shrink(in Shape) int {
 	return c.Target().Shrink(in.Width, in.Height)
 }
 
-// Shrunk returns the chain for the same image after a decoder has shrunk it. in is the shape
-// before that, from which the size of the result follows.
-func (c Chain) Shrunk(in Shape) Chain {
-	if c.Shrink(in) == 1 {
-		return c
-	}
-	return c.Pinned(in)
-}
-
 // Resized returns the size to which a leading thumbnail or resize brings an image of shape in. It is the
 // size of in if the chain begins otherwise, or with resize:pixel before Adapt.
 func (c Chain) Resized(in Shape) (width, height int) { return c.Target().Of(in.Width, in.Height) }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -31,11 +30,6 @@ type Holes struct {
 
 // holesKey is the key of Args for Holes. No parameter has that name.
 const holesKey = " holes"
-
-// CodeKeepsAll reports whether any argument of Parse is python or exec with UserCode.KeepsAll.
-func CodeKeepsAll(args []string) bool {
-	return slices.ContainsFunc(skim(args, true).UserCode(), UserCode.KeepsAll)
-}
 
 // KeepsAll reports whether the call has missing=, names= or halo-t=, or returns labels. A job then keeps all by default.
 func (u UserCode) KeepsAll() bool {

@@ -358,10 +358,6 @@ func readableLength(metres float64) string {
 // shiftKeys are the keys of Args for the left and the top edge of a resized image, in pixels of the input.
 var shiftKeys = [2]string{" shift across", " shift down"}
 
-// OnLevel returns a chain whose result has the size that c gives to an image of shape in. The chain
-// reads a copy whose pixels are the given times as wide and as high as those of the image.
-func (c Chain) OnLevel(in Shape, by [2]float64) Chain { return c.OnCopy(in, scaled(by[0], by[1])) }
-
 // OnCopy returns a chain whose result has the size that c gives to an image of shape in. The chain
 // reads a reduced copy whose corner may differ from that of the image, as in the levels of
 // wavelets. at says how the copy lies on the image. It must not turn or mirror.

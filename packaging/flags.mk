@@ -12,8 +12,11 @@ GOFLAGS += -gcflags=all=-dwarf=false
 NOT_INLINED := halorun/cmd/halorun halorun/job halorun/launcher/observe halorun/bench/scaling \
 	modernc.org go.mongodb.org github.com/jackc github.com/Azure github.com/AzureAD golang.org/x/net go.yaml.in \
 	gonum.org/v1/plot codeberg.org golang.org/x/image/draw google.golang.org/protobuf github.com/andybalholm/brotli \
+	github.com/apache/arrow-go github.com/goccy/go-json github.com/google/flatbuffers \
 	github.com/twpayne/go-geom github.com/tetratelabs/wazero/internal/engine/interpreter
 GOFLAGS += $(foreach path,$(NOT_INLINED),'-gcflags=$(path)/...=-dwarf=false -l')
+# The encoder of WebP compares costs as floats. Fused multiply-adds would give other bytes on arm64.
+GOFLAGS += $(foreach path,math github.com/gen2brain/vpx/...,'-gcflags=$(path)=-dwarf=false -d=fmahash=qn')
 # Each compiler collects less garbage and uses fewer threads, since Go runs one for each core.
 GOFLAGS += '-toolexec=env GOGC=400 GOMAXPROCS=$(shell expr \( $$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) + 3 \) / 4)'
 

@@ -56,11 +56,11 @@ func TestRevisions(t *testing.T) {
 		add(d.Name, d.Revision, in, op, format, "")
 	}
 	for _, format := range []string{"gray", "jpeg", "npy", "pam", "pgm", "png", "pnm", "ppm", "raw", "rgb", "tiff"} {
-		add("writing "+format, raster.Named(format).Writes.Revision, in, "invert", format, "")
+		add("writing "+format, writingRevision(format, ""), in, "invert", format, "")
 	}
 	// Compressors differ in the repetitions they find, and in noise, which has none.
 	for _, c := range [][2]string{{"png", "1"}, {"png", "6"}, {"png", "9"}, {"tiff", "lzw"}, {"tiff", "packbits"}, {"tiff", "deflate"}, {"tiff", "zstd"}} {
-		add("writing "+c[0]+", compression "+c[1], raster.Named(c[0]).Writes.Revision, in, "threshold", c[0], c[1])
+		add("writing "+c[0]+", compression "+c[1], writingRevision(c[0], c[1]), in, "threshold", c[0], c[1])
 	}
 	// All other formats store samples unchanged, and have golden files.
 	add("reading jpeg", raster.Named("jpeg").Reads.Revision, "../testdata/rocket.jpg", "invert", "pnm", "")
@@ -86,6 +86,15 @@ func TestRevisions(t *testing.T) {
 			t.Errorf("%q is not in %s: run HALORUN_UPDATE=1 go test -run TestRevisions ./ranks", strings.Fields(name), revisionsFile)
 		}
 	}
+}
+
+// writingRevision includes that of the compressor.
+func writingRevision(format, compression string) int {
+	revision := raster.Named(format).Writes.Revision
+	if (raster.Output{Format: format, Compression: compression}).JoinsCompressedPieces() {
+		revision += raster.CompressorRevision
+	}
+	return revision
 }
 
 // convert returns the output of an operation for an image.

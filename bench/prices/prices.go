@@ -40,11 +40,14 @@ func Read(path string) ([]Size, error) {
 	if err != nil {
 		return nil, errors.Unwrap(err)
 	}
-	text := strings.ToValidUTF8(string(plaintext.Decode(b)), "?")
-	if len(b) > mostBytes || strings.Contains(text, "\x00") {
+	if len(b) > mostBytes {
 		return nil, fmt.Errorf("not a text file of at most %d MiB; save the prices as CSV", mostBytes>>20)
 	}
-	return parse(text)
+	text, err := plaintext.Decode(b)
+	if err != nil {
+		return nil, err
+	}
+	return parse(string(text))
 }
 
 func parse(text string) (sizes []Size, err error) {

@@ -2,14 +2,17 @@ package main
 
 import (
 	"bufio"
-	"encoding/binary"
 	"errors"
 	"fmt"
+	"image"
 	"io"
 	"os"
+	"runtime"
+	"runtime/debug"
 	"strconv"
 
-	"halorun/internal/codec/libwebp"
+	"github.com/gen2brain/vpx/webp"
+
 	"halorun/internal/raster/codec"
 )
 
@@ -25,60 +28,55 @@ func encode(from, to *os.File, args []string) error {
 			return err
 		}
 	}
-	width, height, channels, quality, lossless := numbers[0], numbers[1], numbers[2], numbers[3], uint64(0)
-	if args[3] == codec.Lossless {
-		quality, lossless = 75, 1 // how thoroughly it compresses
-	}
+	width, height := numbers[0], numbers[1]
+	channels, lossless := numbers[2], args[3] == codec.Lossless
+
 	pixels := int64(width) * int64(height)
 	if err := limitTime(codec.EncodingSeconds(pixels)); err != nil {
 		return err
 	}
-	_, most := codec.EncodingMemory(pixels, lossless == 1 || channels%2 == 0)
-	m, err := start(webpModule, most)
-	if err != nil {
-		return err
-	}
-	const fromRGBA, fromPlanes = 0, 4
-	layout, n := uint64(fromRGBA), 4*pixels
-	if lossless == 0 && channels%2 == 1 {
-		layout, n = fromPlanes, int64(libwebp.PlanesBytes(width, height))
-	}
-	at, err := m.alloc(n)
-	if err != nil {
-		return err
-	}
-	samples, err := m.view(at, n)
-	if err != nil {
-		return err
-	}
+	defer limitHeap(codec.EncodingMemory(pixels, lossless || channels%2 == 0))()
+
+	m := image.NewNRGBA(image.Rect(0, 0, width, height))
 	rows := bufio.NewReaderSize(io.NewSectionReader(from, 0, pixels*int64(channels)), 128<<10)
-	if layout == fromPlanes {
-		err = libwebp.ReadPlanes(samples, rows, width, height, channels)
-	} else {
-		err = readRGBA(samples, rows, width, channels)
-	}
-	if err != nil {
+	if err := readRGBA(m.Pix, rows, width, channels); err != nil {
 		return err
 	}
-	size, err := m.alloc(8)
-	if err != nil {
-		return err
+
+	// One thread is enough, since the job runs a process for each of its own threads.
+	options := webp.EncodeOptions{Quality: encoderQuality(numbers[3]), Lossless: lossless, Exact: lossless, Method: webp.DefaultMethod, Threads: 1}
+	err := webp.Encode(to, m, options)
+	if failed, ok := errors.AsType[*os.PathError](err); ok {
+		return &fullError{failed.Err}
 	}
-	coded, err := m.call("encode", at, uint64(width), uint64(height), size, layout, uint64(quality), libwebp.Method, lossless, lossless)
-	if err != nil || coded == 0 {
-		return errors.New("the image cannot be encoded; it may need too much memory")
+	return err
+}
+
+// limitHeap makes the collector keep to so many bytes for one image. The function that it returns gives
+// a large heap back, because the process may then be idle. A small heap serves the next image.
+func limitHeap(bytes int64) (release func()) {
+	before := debug.SetMemoryLimit(codec.ProgramBytes/2 + bytes)
+	return func() {
+		debug.SetMemoryLimit(before)
+		if bytes > codec.ProgramBytes {
+			runtime.GC() // the encoder's sync.Pool outlasts one collection
+			debug.FreeOSMemory()
+		}
 	}
-	b, err := m.view(size, 8)
-	if err != nil {
-		return err
+}
+
+// equalSizes pairs a quality of cwebp and libvips with the one at which this encoder writes files of
+// the same mean size and SSIM. libwebp quantises busy areas more coarsely than the rest, and this encoder does not.
+var equalSizes = [][2]int{{1, 1}, {50, 38}, {75, 64}, {80, 76}, {95, 95}, {100, 100}}
+
+// encoderQuality interpolates in equalSizes.
+func encoderQuality(quality int) int {
+	for i, to := range equalSizes[1:] {
+		if from := equalSizes[i]; quality <= to[0] {
+			return from[1] + (quality-from[0])*(to[1]-from[1])/(to[0]-from[0])
+		}
 	}
-	if b, err = m.view(uint64(coded), int64(binary.LittleEndian.Uint32(b))); err != nil {
-		return err
-	}
-	if _, err := to.Write(b); err != nil {
-		return &fullError{errors.Unwrap(err)}
-	}
-	return nil
+	return quality
 }
 
 // readRGBA reads samples of 1 to 4 channels as red, green, blue and alpha.

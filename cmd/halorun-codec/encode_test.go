@@ -4,22 +4,43 @@ import (
 	"bytes"
 	"errors"
 	"image"
+	"image/color"
+	"image/draw"
+	"image/jpeg"
 	"io"
 	"math"
 	"math/rand/v2"
+	"os"
 	"strconv"
 	"syscall"
 	"testing"
 
-	"github.com/gen2brain/webp"
+	"golang.org/x/image/webp"
 
-	"halorun/internal/codec/libwebp"
 	"halorun/internal/raster/codec"
 	"halorun/internal/scratch"
 	"halorun/internal/testutil/testsample"
 )
 
-func encoded(t *testing.T, samples []byte, width, height, channels, quality int) ([]byte, error) {
+func decoded(t *testing.T, file []byte) image.Image {
+	t.Helper()
+	m, err := webp.Decode(bytes.NewReader(file))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return m
+}
+
+func encoded(t *testing.T, samples []byte, width, height, channels int, quality string) []byte {
+	t.Helper()
+	file, err := tryEncoding(t, samples, width, height, channels, quality)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return file
+}
+
+func tryEncoding(t *testing.T, samples []byte, width, height, channels int, quality string) ([]byte, error) {
 	t.Helper()
 	var files [2]*scratch.File
 	for i := range files {
@@ -32,7 +53,7 @@ func encoded(t *testing.T, samples []byte, width, height, channels, quality int)
 	if _, err := files[0].WriteAt(samples, 0); err != nil {
 		t.Fatal(err)
 	}
-	err := codec.Run(files[0].Descriptor(), files[1], codec.Encode, strconv.Itoa(width), strconv.Itoa(height), strconv.Itoa(channels), strconv.Itoa(quality))
+	err := codec.Run(files[0].Descriptor(), files[1], codec.Encode, strconv.Itoa(width), strconv.Itoa(height), strconv.Itoa(channels), quality)
 	if err != nil {
 		return nil, err
 	}
@@ -59,24 +80,48 @@ func patchwork(r *rand.Rand, width, height, channels int) []byte {
 	return samples
 }
 
-// TestBytesOfLibwebp compares the tuned encoder with the unchanged module.
-func TestBytesOfLibwebp(t *testing.T) {
-	r, cases, most := rand.New(rand.NewPCG(testsample.Seed(t), 0)), 24, 100
-	for i := range cases {
-		width, height, channels := 1+r.IntN(most), 1+r.IntN(most), 1+i%4
-		quality := []int{1, 100, 1 + r.IntN(100)}[i%3]
+// A lossless WebP has the samples of the image, also under transparent pixels. A lossy one has its alpha.
+func TestSamplesOfWebP(t *testing.T) {
+	r := rand.New(rand.NewPCG(testsample.Seed(t), 0))
+	for i := range 24 {
+		width, height, channels := 1+r.IntN(100), 1+r.IntN(100), 1+i%4
 		samples := patchwork(r, width, height, channels)
-		m := image.NewNRGBA(image.Rect(0, 0, width, height))
-		for j := range width * height {
-			p := samples[j*channels:][:channels]
-			copy(m.Pix[4*j:], [][]byte{{p[0], p[0], p[0], 255}, {p[0], p[0], p[0], p[channels-1]}, append(p[:channels:channels], 255), p}[channels-1])
+		for _, quality := range []string{codec.Lossless, strconv.Itoa(1 + r.IntN(100))} {
+			m := decoded(t, encoded(t, samples, width, height, channels, quality))
+			for j := range width * height {
+				p := samples[j*channels:][:channels]
+				want := [4]byte{p[0], p[0], p[0], 255}
+				if channels >= 3 {
+					copy(want[:], p)
+				} else if channels == 2 {
+					want[3] = p[1]
+				}
+				got := color.NRGBAModel.Convert(m.At(j%width, j/width)).(color.NRGBA)
+				if got.A != want[3] || (quality == codec.Lossless && [4]byte{got.R, got.G, got.B, got.A} != want) {
+					t.Fatalf("%d×%d×%d at quality %s: pixel %d is %v, not %v", width, height, channels, quality, j, got, want)
+				}
+			}
 		}
-		var want bytes.Buffer
-		if err := webp.Encode(&want, m, webp.Options{Quality: quality, Method: libwebp.Method}); err != nil {
-			t.Fatal(err)
-		}
-		if got, err := encoded(t, samples, width, height, channels, quality); err != nil || !bytes.Equal(got, want.Bytes()) {
-			t.Errorf("%d×%d×%d at quality %d has other bytes: %v", width, height, channels, quality, err)
+	}
+}
+
+// A quality gives about the size that it gives in libwebp 1.4.0, which wrote these sizes with method 4.
+func TestSizesAreThoseOfLibwebp(t *testing.T) {
+	file, err := os.ReadFile("../../testdata/rocket.jpg")
+	if err != nil {
+		t.Fatal(err)
+	}
+	photo, err := jpeg.Decode(bytes.NewReader(file))
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := image.NewNRGBA(photo.Bounds())
+	draw.Draw(m, m.Rect, photo, image.Point{}, draw.Src)
+
+	for quality, want := range map[string]float64{"50": 13488, "75": 19084, "80": 24294, "95": 58240} {
+		got := float64(len(encoded(t, m.Pix, m.Rect.Dx(), m.Rect.Dy(), 4, quality)))
+		if math.Abs(got/want-1) > 0.1 {
+			t.Errorf("quality %s gives %v bytes, not about %v", quality, got, want)
 		}
 	}
 }
@@ -84,7 +129,7 @@ func TestBytesOfLibwebp(t *testing.T) {
 // TestAfterFailure checks that a failed task does not harm the next one, and that Stop leaves no process.
 func TestAfterFailure(t *testing.T) {
 	for _, samples := range []string{"abc", "", "abc", "abc"} {
-		if _, err := encoded(t, []byte(samples), 1, 1, 3, 75); (err != nil) != (samples == "") {
+		if _, err := tryEncoding(t, []byte(samples), 1, 1, 3, "75"); (err != nil) != (samples == "") {
 			t.Errorf("%q: %v", samples, err)
 		}
 	}

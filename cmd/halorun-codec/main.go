@@ -4,7 +4,7 @@
 // It never calls the host's codecs, whose pixels differ between hosts. The tag nodynamic makes it a
 // static program.
 //
-// A module is a codec that was compiled to WebAssembly, and runs in wazero. A task is one request
+// A module is a decoder that was compiled to WebAssembly, and runs in wazero. A task is one request
 // from halorun to decode or encode; it arrives on a socket with its two open files.
 package main
 
@@ -44,8 +44,8 @@ func serve(socket *os.File, cacheFolder, format string) error {
 	if err := openRuntime(cacheFolder); err != nil {
 		return err
 	}
-	if packed, ok := map[string][]byte{"avif": avifModule, "webp": webpModule}[format]; ok {
-		if _, err := compile(packed); err != nil {
+	if format == "avif" {
+		if _, err := compile(avifModule); err != nil {
 			return err
 		}
 	}

@@ -13,14 +13,11 @@ import (
 
 	_ "github.com/gen2brain/avif"
 	_ "github.com/gen2brain/heic"
-	_ "github.com/gen2brain/webp"
 	"github.com/klauspost/compress/gzip"
 	"github.com/tetratelabs/wazero"
 	"github.com/tetratelabs/wazero/api"
 	"github.com/tetratelabs/wazero/experimental"
 	"github.com/tetratelabs/wazero/imports/wasi_snapshot_preview1"
-
-	"halorun/internal/codec/libwebp"
 )
 
 // The codecs as WebAssembly, compressed by gzip. The functions of these packages are not used: that
@@ -30,8 +27,6 @@ var (
 	heicModule []byte
 	//go:linkname avifModule github.com/gen2brain/avif.decodeWasm
 	avifModule []byte
-	//go:linkname webpModule github.com/gen2brain/webp.webpWasm
-	webpModule []byte
 )
 
 // module is a running module.
@@ -73,9 +68,6 @@ func compile(packed []byte) (wazero.CompiledModule, error) {
 		return compiled, nil
 	}
 	code, err := unpack(packed)
-	if err == nil && &packed[0] == &webpModule[0] {
-		code, err = libwebp.Tune(code)
-	}
 	if err != nil {
 		return nil, err
 	}

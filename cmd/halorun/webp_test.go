@@ -21,8 +21,8 @@ func TestPinnedWebP(t *testing.T) {
 		flags     []string
 		out, want string
 	}{
-		{[]string{"-n", "1"}, file, "6d75f9c9caa7ce77"},
-		{[]string{"-n", "2", "--compression", "lossless"}, "-", "31b25ba89e26e145"},
+		{[]string{"-n", "1"}, file, "e1d4d1d7bf9595bb"},
+		{[]string{"-n", "2", "--compression", "lossless"}, "-", "1dcf0d5e8c266f7d"},
 	} {
 		run := exec.Command(program, append(append([]string{"run", "--format", "webp"}, c.flags...), in, c.out, "invert")...)
 		var said bytes.Buffer

@@ -8,6 +8,9 @@ import (
 	"testing"
 	"testing/iotest"
 	"unicode/utf16"
+	"unicode/utf8"
+
+	"halorun/internal/testutil/testfacts"
 )
 
 // encode returns a text in UTF-16.
@@ -36,34 +39,34 @@ func TestDecode(t *testing.T) {
 	const want = "a b\nÄ😀,−1\n\nend"
 	windows := strings.ReplaceAll(want, "\n", "\r\n")
 	for name, text := range map[string]string{
-		"plain":         want,
-		"mark":          "\ufeff" + want,
-		"Windows":       "\ufeff" + windows,
-		"old Mac":       strings.ReplaceAll(want, "\n", "\r"),
-		"PowerShell":    encode(windows, binary.LittleEndian, true),
-		"big endian":    encode(want, binary.BigEndian, true),
-		"without marks": encode(want, binary.LittleEndian, false),
-		"big, no mark":  encode(want, binary.BigEndian, false),
-		"odd length":    encode(want, binary.LittleEndian, true) + "\n",
-		"two marks":     "\ufeff\ufeff" + want,
-		"two, UTF-16":   encode("\ufeff"+want, binary.LittleEndian, true),
-		"UTF-32":        encode32(windows, binary.LittleEndian),
-		"UTF-32, big":   encode32(want, binary.BigEndian),
-		"Ctrl-Z":        want + "\x1a",
-		"Ctrl-Zs":       windows + strings.Repeat("\x1a", 100),
-		"web page":      "\u200b" + strings.NewReplacer("\n", "\u200b\u200b\r\n\u200b", ",", "\u200b,\u200b").Replace(want) + "\u200b",
+		"plain":      want,
+		"mark":       "\ufeff" + want,
+		"Windows":    "\ufeff" + windows,
+		"old Mac":    strings.ReplaceAll(want, "\n", "\r"),
+		"PowerShell": encode(windows, binary.LittleEndian, true),
+		"big endian": encode(want, binary.BigEndian, true),
 	} {
-		if got := string(Decode([]byte(text))); got != want {
-			t.Errorf("%s: %q", name, got)
+		if got, err := Decode([]byte(text)); string(got) != want || err != nil {
+			t.Errorf("%s: %q, %v", name, got, err)
 		}
 		b, err := io.ReadAll(iotest.OneByteReader(NewReader(iotest.OneByteReader(strings.NewReader(text)))))
 		if err != nil || string(b) != want {
 			t.Errorf("%s, byte by byte: %q, %v", name, b, err)
 		}
 	}
-	for _, same := range []string{"", "a", "\xff", "\xef\xbb", "Jos\xe9\n", "a\x00bc\x00", "a\u200bb", "a \u200b b", "a\x1ab\x1a\n", "\x00\x00", "\ufffd\xff", "a \n b"} {
-		if got := Decode([]byte(same)); string(got) != same {
-			t.Errorf("%q became %q", same, got)
+}
+
+func TestOtherEncodingsAreNamed(t *testing.T) {
+	for name, c := range map[string]struct{ text, line string }{
+		"Windows-1252":        {"a\r\nJos\xe9\n", "line 2"},
+		"after a mark":        {"\ufeffa\rb\r\xe9", "line 3"},
+		"cut in a letter":     {"a\xc3", "line 1"},
+		"UTF-16 without mark": {encode("a\nb", binary.LittleEndian, false), "line 1"},
+		"UTF-32":              {encode32("a\nb", binary.LittleEndian), "line 1"},
+		"UTF-32, big endian":  {encode32("a\nb", binary.BigEndian), "line 1"},
+	} {
+		if _, err := Decode([]byte(c.text)); !testfacts.States(err, c.line, "encoding", "UTF-8") {
+			t.Errorf("%s: %v", name, err)
 		}
 	}
 }
@@ -71,10 +74,10 @@ func TestDecode(t *testing.T) {
 // A line can be read before the next one arrives.
 func TestSlowStream(t *testing.T) {
 	from, to := io.Pipe()
-	go io.WriteString(to, "a\n")
+	go io.WriteString(to, "ab\n")
 	b := make([]byte, 10)
 	n, err := NewReader(from).Read(b)
-	if err != nil || n == 0 || !bytes.HasPrefix([]byte("a\n"), b[:n]) {
+	if err != nil || n == 0 || !bytes.HasPrefix([]byte("ab\n"), b[:n]) {
 		t.Errorf("%q, %v", b[:n], err)
 	}
 	from.Close()
@@ -87,7 +90,7 @@ func FuzzDecode(f *testing.F) {
 		f.Add([]byte(text))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if text := Decode(b); bytes.ContainsRune(text, '\r') || len(text) > 2*len(b) {
+		if text, err := Decode(b); err == nil && (bytes.ContainsAny(text, "\r\x00") || !utf8.Valid(text)) {
 			t.Errorf("%q became %q", b, text)
 		}
 	})

@@ -2,6 +2,7 @@ package pythonenv
 
 import (
 	"archive/tar"
+	"bytes"
 	"crypto/sha256"
 	"fmt"
 	"io"
@@ -15,6 +16,7 @@ import (
 
 	"halorun/internal/files"
 	"halorun/internal/notice"
+	"halorun/internal/plaintext"
 	"halorun/internal/platform"
 )
 
@@ -56,7 +58,14 @@ type Script struct{ path, metadata string }
 
 // AddScript adds the metadata of the file with an absolute path, if it has any (PEP 723).
 func (n *Needs) AddScript(path string, source []byte) error {
-	text := strings.NewReplacer("\r\n", "\n", "\ufeff", "").Replace(string(source))
+	if !bytes.Contains(source, []byte("# /// script")) { // Python itself reads further encodings
+		return nil
+	}
+	decoded, err := plaintext.Decode(source)
+	if err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	text := string(decoded)
 	begun := len(regexp.MustCompile(`(?m)^# /// script\s*$`).FindAllString(text, -1))
 	block := regexp.MustCompile(`(?m)^# /// script\n((?:#(?: .*)?\n)*?)# ///$`).FindStringSubmatch(text)
 	if begun == 0 {

@@ -10,6 +10,17 @@ import (
 	"halorun/internal/readable"
 )
 
+// CompressorRevision rises whenever the same samples are compressed into other bytes, as after the upgrade of
+// a library. Finished results stay valid, and so do the files of an unfinished folder. An unfinished file
+// starts again, because the places of its pieces depend on their sizes.
+const CompressorRevision = 1
+
+// JoinsCompressedPieces reports whether the unfinished output depends on CompressorRevision.
+func (o Output) JoinsCompressedPieces() bool {
+	uses := o.Writes().UsesCompressor
+	return uses != nil && o.OutputKind().Folder == nil && uses(o)
+}
+
 // Compression is a value of option compression.
 type Compression struct {
 	Name               string

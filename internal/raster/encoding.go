@@ -33,10 +33,12 @@ type Encoding struct {
 	MaxSide      int  // 0: no limit
 	Compressions []Compression
 	Usual        string // describes the default compression
-	Meta         metadata.Capacity
-	Levels       Levels
-	Masks        Masks
-	White        White
+	// UsesCompressor reports whether a file has pieces in deflate or zstd; see CompressorRevision. It may be nil.
+	UsesCompressor func(Output) bool
+	Meta           metadata.Capacity
+	Levels         Levels
+	Masks          Masks
+	White          White
 	// Pages means that a stack is a plain row of pages. Channels that were pages become pages again, and an image in
 	// strips gets all planes only on request.
 	Pages bool

@@ -35,8 +35,9 @@ type Format struct {
 type Code struct {
 	Doc   string // for the reference; "" if there is no such code
 	Codec string // for reports
-	// Revision rises with every change that reads other samples from the same file, or writes other bytes
-	// for the same image. Finished work of an older revision is not used again.
+	// Revision rises with every change that reads other samples from the same file, or writes other samples
+	// or metadata for the same image. Finished work of an older revision is not used again. For other
+	// compressed bytes alone, raise CompressorRevision.
 	Revision int
 }
 

@@ -41,6 +41,11 @@ func (p *Image) Corrections() []string {
 // Revisions returns the revisions of the image, with its corrections.
 func (p *Image) Revisions() Revisions { return p.revisions.With(p.Corrections()) }
 
+// JoinsCompressedPieces reports whether the unfinished result depends on raster.CompressorRevision.
+func (p *Image) JoinsCompressedPieces() bool {
+	return slices.ContainsFunc(p.Forms(), func(form *Image) bool { return form.Output.JoinsCompressedPieces() })
+}
+
 // With returns a copy of r with the corrections added.
 func (r Revisions) With(corrections []string) Revisions {
 	all := make(Revisions)

@@ -6,6 +6,8 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"github.com/xrash/smetrics"
 )
 
 const (
@@ -68,28 +70,13 @@ func Hint(names []string) string {
 	return "did you mean " + strings.Join(names, " or ") + "? "
 }
 
-// distance returns the number of edits between a and b: letters that are inserted, deleted,
-// replaced, or swapped with the next one (the optimal string alignment distance).
+// distance returns the number of letters that are inserted, deleted or replaced between a and b. Swapped
+// letters count as one edit.
 func distance(a, b string) int {
-	var swapped []int // the row before last
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
+	edits := smetrics.WagnerFischer(a, b, 1, 1, 1)
+	letters := func(s string) []byte { return slices.Sorted(slices.Values([]byte(s))) }
+	if edits == 2 && slices.Equal(letters(a), letters(b)) {
+		return 1
 	}
-	for i := range len(a) {
-		next := make([]int, len(b)+1)
-		next[0] = i + 1
-		for j := range len(b) {
-			replace := row[j]
-			if a[i] != b[j] {
-				replace++
-			}
-			next[j+1] = min(replace, row[j+1]+1, next[j]+1)
-			if i > 0 && j > 0 && a[i] == b[j-1] && a[i-1] == b[j] {
-				next[j+1] = min(next[j+1], swapped[j-1]+1)
-			}
-		}
-		swapped, row = row, next
-	}
-	return row[len(b)]
+	return edits
 }

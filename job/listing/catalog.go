@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"sync"
 
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/raster/links"
 	"halorun/internal/storage"
@@ -41,11 +42,12 @@ type Catalog struct {
 
 	groups map[string]*Group // by absolute path
 
-	others   sync.Map // set of the listed addresses whose names are not those of images
-	listed   sync.Map // storage.Info by address
-	ready    sync.Map // described by address, from Prefetch until Entry takes it
-	joined   sync.Map // set of the files of multi-file OME-TIFFs that Prefetch has passed on
-	answered sync.Map // set of the origins (storage.Origin) at which Entry has succeeded
+	others     sync.Map // set of the listed addresses whose names are not those of images
+	listed     sync.Map // storage.Info by address
+	ready      sync.Map // described by address, from Prefetch until Entry takes it
+	misspelled sync.Map // the remedy by clean path, for missing files of a list that resemble another
+	joined     sync.Map // set of the files of multi-file OME-TIFFs that Prefetch has passed on
+	answered   sync.Map // set of the origins (storage.Origin) at which Entry has succeeded
 }
 
 type described struct {
@@ -66,6 +68,9 @@ func (c *Catalog) Entry(ctx context.Context, path string) (folder.Entry, error) 
 		return c.remoteEntry(ctx, path)
 	}
 	e, err := folder.NewEntry(path)
+	if remedy, ok := c.misspelled.Load(storage.Clean(path)); ok && err != nil {
+		return e, &raster.InputError{Err: err, Remedy: remedy.(notice.Text)}
+	}
 	if err == nil {
 		e.Store = c.Store
 		err = c.survey(ctx, &e)

@@ -33,7 +33,7 @@ func TestForeignAddressInList(t *testing.T) {
 	}}
 	for _, dir := range []string{t.TempDir(), server.Address("in")} {
 		for _, line := range []string{"abfss://h/a", "/vsicurl/https://h/a?x=SECRET", "'https://h/a?SECRET'", "a b/https://u:SECRET@h/a", "gs://h/a?SECRET\x00"} {
-			err := c.Read(strings.NewReader(line), '\n', dir, func(_, name string) string { return name }, func(string, string) error { return nil })
+			err := c.Read(strings.NewReader(line), '\n', dir, func(string, string) error { return nil })
 			if err == nil || strings.Contains(err.Error(), "SECRET") {
 				t.Errorf("%q: %v", line, err)
 			}
@@ -72,16 +72,15 @@ func TestLinesOfAList(t *testing.T) {
 		}
 		return storage.Public(name), nil
 	}
-	correct := func(_, name string) string { return map[string]string{"A.png": "a.png", "b.jpg": "b.jpg"}[name] }
 	for line, want := range map[string]string{
-		"a.png": "./a.png a.png", "A.png": "./a.png a.png", "# a comment": "", "b.jpg": "", "x://y.png": "./x:/y.png x:/y.png",
+		"a.png": "./a.png a.png", "b.jpg": "", "x://y.png": "./x:/y.png x:/y.png",
 		dir + "/a.png\tthe reason": "./a.png a.png", dir + "/t\tab.png": "./t\tab.png t\tab.png",
 		"s3://b/a.png\tthe reason": "s3://b/a.png a.png", ` "s3://b/a.png" `: "s3://b/a.png a.png", "s3://refused/a.png": "error",
 		"https://h/a%20b?SECRET": "https://h/a%20b a b", "https://h/..%2Fb?x": "https://h/..%2Fb ..%2Fb",
 		"https://h/a": "https://h/a-plain a-plain",
 	} {
 		got := ""
-		if err := c.Read(strings.NewReader(line), '\n', dir, correct, func(path, name string) error {
+		if err := c.Read(strings.NewReader(line), '\n', dir, func(path, name string) error {
 			got = strings.Replace(path, dir, ".", 1) + " " + name
 			return nil
 		}); err != nil {
@@ -94,10 +93,10 @@ func TestLinesOfAList(t *testing.T) {
 }
 
 func TestRefusedNameEndsAList(t *testing.T) {
-	c, same := &listing.Catalog{RemoteList: true}, func(_, name string) string { return name }
+	c := &listing.Catalog{RemoteList: true}
 	for _, list := range []string{"..\na.png", "path\n../b.png\na.png", "path,n\n../b.png,1\na.png,2"} {
 		var got names
-		if err := c.Read(strings.NewReader(list), '\n', t.TempDir(), same, got.find); err == nil || got != nil {
+		if err := c.Read(strings.NewReader(list), '\n', t.TempDir(), got.find); err == nil || got != nil {
 			t.Errorf("%q: %q, %v", list, got, err)
 		}
 	}
@@ -282,11 +281,11 @@ func TestFindsAny(t *testing.T) {
 }
 
 func TestNamesBetweenZeroBytesAreExact(t *testing.T) {
-	for end, want := range map[byte]int{0: 2, '\n': 0} {
+	for end, want := range map[byte]int{0: 2, '\n': 1} {
 		var got names
 		list := strings.Join([]string{" ", "a\tb"}, string(end))
-		err := new(listing.Catalog).Read(strings.NewReader(list), end, t.TempDir(), func(_, _ string) string { return "" }, got.find)
-		if err != nil || len(got) != want || (want > 0 && got[1] != "a\tb") {
+		err := new(listing.Catalog).Read(strings.NewReader(list), end, t.TempDir(), got.find)
+		if err != nil || len(got) != want || got[want-1] != "a\tb" {
 			t.Errorf("%q: %q, %v", list, got, err)
 		}
 	}

@@ -23,9 +23,8 @@ const maxName = 64 << 10
 
 // Read calls found for each path or address in a list. The byte end, a newline or 0, ends each name.
 // Lines may also be those of a CSV. Relative names are relative to dir. For files outside dir, the
-// name passed to found is the base name. If a line does not name a file exactly, correct returns the
-// name that it means, or "" if there is none.
-func (c *Catalog) Read(list io.Reader, end byte, dir string, correct func(dir, name string) string, found Find) error {
+// name passed to found is the base name.
+func (c *Catalog) Read(list io.Reader, end byte, dir string, found Find) error {
 	find := func(path, name string) error {
 		if c.Exclude.Has(path, strings.TrimPrefix(path, dir+"/")) {
 			return nil
@@ -37,9 +36,6 @@ func (c *Catalog) Read(list io.Reader, end byte, dir string, correct func(dir, n
 		if text == "" || end == '\n' && strings.TrimSpace(text) == "" {
 			return nil
 		}
-		if strings.ContainsRune(text, 0) {
-			return notice.Errorf("name %q contains a zero byte; if zero bytes end the names, use option null", redacted(text))
-		}
 		if address, name, err := c.address(text, end, dir); err != nil {
 			return err
 		} else if address != "" {
@@ -48,10 +44,14 @@ func (c *Catalog) Read(list io.Reader, end byte, dir string, correct func(dir, n
 
 		path := within(dir, text)
 		if end == '\n' && !exists(path) {
-			if text = correct(dir, text); text == "" {
+			if strings.TrimFunc(text, isFiller) == "" {
 				return nil
 			}
-			path = within(dir, text)
+			if variant, ok := findUnicodeVariant(dir, text); ok {
+				path = within(dir, variant)
+			} else if meant := suggestName(dir, text); meant != "" {
+				c.misspelled.Store(storage.Clean(path), notice.Textf("; did you mean %q? the list has %q", meant, text))
+			}
 		}
 		name, err := filepath.Rel(dir, storage.Clean(path))
 		if err != nil || name == ".." || strings.HasPrefix(name, ".."+string(filepath.Separator)) {
@@ -66,11 +66,16 @@ func (c *Catalog) Read(list io.Reader, end byte, dir string, correct func(dir, n
 		return readNames(list, end, take)
 	}
 
-	isImage := func(line string) bool {
-		st, err := os.Stat(local.Root(within(dir, correct(dir, withoutReason(line)))))
-		return err == nil && !st.IsDir()
+	isFile := func(text string) bool {
+		name, ok := findUnicodeVariant(dir, withoutReason(text))
+		st, err := os.Stat(local.Root(within(dir, name)))
+		return ok && err == nil && !st.IsDir()
 	}
-	return readLines(plaintext.NewReader(list), isImage, take)
+	err := readLines(list, isFile, take)
+	if errors.Is(err, plaintext.ErrZeroByte) {
+		return notice.Errorf("%w, or use option null if zero bytes end the names", err)
+	}
+	return err
 }
 
 // FromTSV undoes the escapes in a field of failed.tsv.

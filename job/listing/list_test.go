@@ -69,7 +69,7 @@ func FuzzPattern(f *testing.F) {
 
 func TestRead(t *testing.T) {
 	read := func(list string, end byte) (got []string, err error) {
-		err = new(listing.Catalog).Read(strings.NewReader(list), end, "/d", func(_, name string) string { return name }, func(path, name string) error {
+		err = new(listing.Catalog).Read(strings.NewReader(list), end, "/d", func(path, name string) error {
 			got = append(got, path+" "+name)
 			return nil
 		})
@@ -293,7 +293,7 @@ func TestARemoteListNamesNoLocalFile(t *testing.T) {
 		{"/d", "a.png", "/d/a.png"}, {"/d", "../a.png", ""}, {"/d", "/a.png", ""},
 	} {
 		got := ""
-		err := c.Read(strings.NewReader(test.line), '\n', test.dir, func(_, name string) string { return name }, func(path, _ string) error {
+		err := c.Read(strings.NewReader(test.line), '\n', test.dir, func(path, _ string) error {
 			got = path
 			return nil
 		})

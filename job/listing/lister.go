@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io/fs"
 	"iter"
 	"os"
 	"path/filepath"
@@ -215,9 +214,7 @@ func (l *Lister) firstEntry(path, name string) (first folder.Entry, pages []int,
 		first.In = path
 		return first, nil, &clash
 	}
-	if valid := utf8.ValidString(path) && utf8.ValidString(name); !valid && errors.Is(statErr, fs.ErrNotExist) {
-		return bad(Clash{Why: "the file does not exist; if its name has other letters, save the list as UTF-8", Isolated: true})
-	} else if !valid {
+	if !utf8.ValidString(path) || !utf8.ValidString(name) {
 		return bad(Clash{Why: "file names must be valid UTF-8; rename it", Isolated: true})
 	}
 	if errors.As(statErr, new(*raster.InputError)) {

@@ -83,7 +83,7 @@ func jobFamilies(s *observe.Status, st *progress.Standing) []family {
 		state.samples = append(state.samples, sample{[]string{"state", name}, x})
 	}
 	all := []family{
-		{"halorun_job_info", gauge, "Description of the job in its labels; the value is always 1.", one(1, "job", s.ID, "job_id", s.ID, "run", s.Run, "version", s.Version, "input", s.Input, "output", s.Output, "ops", strings.Join(s.Ops, " "))},
+		{"halorun_job_info", gauge, "Description of the job in its labels; the value is always 1.", one(1, "job_id", s.ID, "run", s.Run, "version", s.Version, "input", s.Input, "output", s.Output, "ops", strings.Join(s.Ops, " "))},
 		state,
 		{"halorun_job_start_time_seconds", gauge, "Start time of the job, in seconds since 1970.", one(seconds(s.Began))},
 		{"halorun_job_ranks", gauge, "Number of ranks.", one(float64(s.Size))},

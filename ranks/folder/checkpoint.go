@@ -48,6 +48,9 @@ func (d *Dispatcher) openLarge(ctx context.Context, l *largeJob) (out *pendingOu
 		"content":   fmt.Sprint(j.InputID.Size, j.InputID.ModTime, e.withLinks(j.InputID.Sample), sum),
 		"revisions": fmt.Sprint(l.Record.Revisions, ledger.Version),
 	}
+	if l.Compressor > 0 {
+		facts["compression"] = fmt.Sprint(l.Compressor)
+	}
 	if e.With != nil {
 		facts["with"] = e.partnersSum()
 	}

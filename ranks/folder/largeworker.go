@@ -11,6 +11,7 @@ import (
 	"halorun/internal/backlog"
 	"halorun/internal/notice"
 	"halorun/internal/platform"
+	"halorun/internal/raster"
 	"halorun/internal/scratch"
 	"halorun/ranks"
 	"halorun/ranks/sink"
@@ -29,6 +30,9 @@ func (m *Member) newLargeJob(w *work) (*largeJob, error) {
 
 	l := &largeJob{Entry: w.Entry, Record: w.record(Done), Most: out.Most(), Type: out.MediaType()}
 	l.Record.Rank = m.rank()
+	if w.image.JoinsCompressedPieces() {
+		l.Compressor = raster.CompressorRevision
+	}
 	l.Bytes, _ = out.Size()
 	l.Job = ranks.Job{
 		Recipe: q.Recipe, Findings: q.Findings, Resources: j.Resources, Options: j.Options, Caller: j.caller(w),

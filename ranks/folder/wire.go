@@ -106,6 +106,8 @@ type largeJob struct {
 	Type  string    `json:"type"`  // the media type of the output
 	Share bool      `json:"share"` // small images are computed meanwhile
 
+	Compressor int `json:"compressor,omitempty"` // raster.CompressorRevision if the draft depends on it
+
 	Record *Record `json:"record"` // of the image if it is done, except Bytes and Durable
 }
 

@@ -191,10 +191,11 @@ func (o *order) etag(sum []byte, format string, revisions recipe.Revisions) (str
 		revisions["colours of overlays"] = 1 // light leaves them out, so their corrections are unknown
 	}
 	b, err := json.Marshal(struct {
-		Input     []byte
-		Order     order
-		Revisions recipe.Revisions
-	}{sum, same, revisions})
+		Input      []byte
+		Order      order
+		Revisions  recipe.Revisions
+		Compressor int
+	}{sum, same, revisions, raster.CompressorRevision})
 	digest := sha256.Sum256(b)
 	return `"` + hex.EncodeToString(digest[:]) + `"`, err
 }

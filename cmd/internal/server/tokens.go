@@ -1,7 +1,6 @@
 package server
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"crypto/subtle"
 	"errors"
@@ -9,7 +8,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
-	"unicode/utf8"
+
+	"halorun/internal/plaintext"
 )
 
 // Tokens are the clients of a server and the secrets by which it knows them.
@@ -33,13 +33,12 @@ func isClientName(s string) bool {
 // ParseTokens reads the content of a token file: a line NAME TOKEN for each client. Lines that are
 // empty or begin with # are ignored. Errors never contain a token.
 func ParseTokens(b []byte) (Tokens, error) {
-	b = bytes.TrimPrefix(b, []byte("\ufeff"))
-	if !utf8.Valid(b) || bytes.IndexByte(b, 0) >= 0 {
-		return nil, errors.New("must be text in UTF-8")
+	text, err := plaintext.Decode(b)
+	if err != nil {
+		return nil, err
 	}
-	text := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(b)) // lines end as their editor likes
 	var all Tokens
-	for i, line := range strings.Split(text, "\n") {
+	for i, line := range strings.Split(string(text), "\n") {
 		fields := strings.Fields(line)
 		if len(fields) == 0 || strings.HasPrefix(fields[0], "#") {
 			continue

@@ -49,6 +49,7 @@ func TestSameBytes(t *testing.T) {
 		"small.jpg":     "rocket.jpg OUT thumbnail:200 unsharp",
 		"floats.tif":    "rocket.jpg OUT calc:expr=sqrt(b1*b2+b3)/7 blur:sigma=2 rotate:3 --format cog --compression zstd -n 2" + patient,
 		"objects.csv":   "rocket.jpg labels.tif gray otsu components --table OUT --overwrite -n 2" + patient,
+		"exact.webp":    "rocket.jpg OUT crop:20x32+140+100 --compression lossless", // its bytes change with fused multiply-adds
 		"tiles.png":     "tiles.heic OUT",
 		"folder/1.jpeg": "photos DIR/folder resize:50% --output-name {stem}.jpeg -n 2" + patient,
 	} {

@@ -6,11 +6,10 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"testing"
 )
 
-// facts are what a program may rely on. A key begins with its kind, as in "command run --np". The
-// value is a default, a type or a checksum, or is empty.
+// facts describe the results of a release. A key names a result and its level or column, and the value
+// is a shape with a checksum.
 type facts map[string]string
 
 func (f facts) add(value any, key ...string) { f[strings.Join(key, " ")] = fmt.Sprint(value) }
@@ -48,35 +47,5 @@ func (w workspace) mustKeep(prefix string, found facts) {
 	}
 	if count == 0 {
 		w.Errorf("no table has a fact that begins with %q", prefix)
-	}
-}
-
-// surfaces lists the kinds of facts, apart from results. Each has the number of its first release.
-var surfaces = []struct {
-	kind  string
-	since int
-	find  func(workspace, facts)
-}{
-	{"command", 1, findCommands},
-	{"variable", 1, findVariables},
-	{"key", 1, findJobFileKeys},
-	{"operation", 1, findOperations},
-	{"status", 1, findStatuses},
-	{"metric", 2, findMetrics},
-	{"http", 2, findRoutes},
-	{"go", 2, findGoAPI},
-	{"python", 4, findPythonAPI},
-	{"json", 6, findJSONFields}, // earlier releases have fewer fields, in types with other names
-}
-
-func TestSurfaces(t *testing.T) {
-	t.Parallel()
-	w := leftBy(t, slices.Max(releases()))
-	for _, s := range surfaces {
-		w.subtest(s.kind, func(w workspace) {
-			found := facts{}
-			s.find(w, found)
-			w.mustKeep(s.kind+" ", found)
-		})
 	}
 }

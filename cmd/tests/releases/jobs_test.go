@@ -109,9 +109,12 @@ var samples = []sample{
 	{10, "called.ppm", "convert --tile-rows 4 kept/sketch.jpg OUT python:file=@in/twice.py,block=16,halo=4,zoom=2", early},
 }
 
-// revised lists the unfinished jobs that start again, because a revision has changed since their
-// release.
-var revised = map[release][]string{"01-4260c46": {"deflate.tif"}}
+// revised has the unfinished jobs that start again because a revision has changed, each with the number
+// of the last such release.
+var revised = map[string]int{
+	"stream.png": 10, "deflate.tif": 10, "cog.tif": 10, "pages.tif": 10, "sections.tif": 10, "mosaic.tif": 10, "scan.nii.gz": 10,
+	"coronal.nii.gz": 10, "distance.tif": 10,
+}
 
 // into returns the line with its output in a folder.
 func (s sample) into(folder string) string {
@@ -148,8 +151,8 @@ func checkSample(w workspace, s sample) {
 
 	if s.fault != "" {
 		w.subtest("resumed", func(w workspace) {
-			if line := "resume " + w.unfinished(s.output); slices.Contains(revised[w.release], s.output) {
-				w.must(line)
+			if line := "resume " + w.unfinished(s.output); w.number() <= revised[s.output] {
+				w.mustRestart(line)
 			} else {
 				w.mustResume(line)
 			}
@@ -175,6 +178,14 @@ func (w workspace) unfinished(output string) string {
 	}
 	w.Fatalf("the unfinished job of %s is not listed", output)
 	return ""
+}
+
+// mustRestart runs a job that must not mix its earlier work with new work.
+func (w workspace) mustRestart(line string) {
+	w.Helper()
+	if tiles := harness.Restored(w.report(line)); tiles > 0 {
+		w.Errorf("%s has used %d tiles of %s", line, tiles, w.release)
+	}
 }
 
 // mustResume runs a job that must keep some of its earlier work.

@@ -1,11 +1,10 @@
-// Package releases holds today's program to the promises of docs/stability.md.
+// Package releases checks that what each release has stored still opens, as docs/stability.md promises.
 //
-//	a release's program and source ─► TestRecord ─► testdata/N-COMMIT.tsv, testdata/N-COMMIT.tar.zst
+//	a release's program ─► TestRecord ─► testdata/N-COMMIT.tsv, testdata/N-COMMIT.tar.zst
 //
-// The table has the facts that the release has added: flags, fields, routes, Go declarations and
-// checksums of samples. The archive has what the release has stored. The laws are:
+// The archive has what the release has stored. The table has the checksums of the results that the
+// release has added. The law is:
 //
-//	today's facts include those of each release
 //	today's result = the release's result, read today = its unfinished job, resumed today
 package releases
 
@@ -54,7 +53,6 @@ type workspace struct {
 	harness.Folder
 	release
 	program string
-	source  string // the checkout of the program
 }
 
 // newWorkspace returns the release's folder, empty, with today's program. Journals and indexes hold
@@ -62,7 +60,7 @@ type workspace struct {
 func newWorkspace(t *testing.T, r release) workspace {
 	t.Helper()
 	testsample.Linux(t) // on macOS, /tmp is a link
-	w := workspace{harness.Folder{T: t, Dir: "/tmp/halorun-" + string(r)}, r, harness.Program(t), harness.Root}
+	w := workspace{harness.Folder{T: t, Dir: "/tmp/halorun-" + string(r)}, r, harness.Program(t)}
 
 	lock, err := os.Open(w.Dir + ".lock") // O_CREATE would refuse the file of another user
 	if err != nil {

@@ -28,15 +28,10 @@ func TestRecord(t *testing.T) {
 		t.Fatalf("%.7s is recorded already", commit)
 	}
 	w := newWorkspace(t, release(fmt.Sprintf("%02d%s", len(releases())+1, suffix)))
-	w.program, w.source = *checkout+"/bin/halorun", *checkout
+	w.program = *checkout + "/bin/halorun"
 
 	found := w.leaveAll()
 	archive := w.pack()
-	for _, s := range surfaces {
-		if s.since <= w.number() {
-			s.find(w, found)
-		}
-	}
 
 	if !t.Failed() {
 		w.Check(os.WriteFile(w.archive(), archive, 0o666))

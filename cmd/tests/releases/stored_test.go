@@ -94,6 +94,14 @@ func useUpdate(w workspace) {
 	}
 }
 
+// serve starts a server that keeps its results permanently.
+func (w workspace) serve(dir string) *harness.Server {
+	s := harness.NewServer(w.T, dir, "-n", "1", "--keep", "876000h")
+	s.Cmd = w.command(w.program, s.Cmd.Args[1:]...)
+	s.Await()
+	return s
+}
+
 const servedJob = "/v1/jobs?op=invert&format=ppm"
 
 // awaitResult takes the answer to a submission, and returns the route of its finished image.

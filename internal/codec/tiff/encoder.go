@@ -9,7 +9,6 @@ import (
 	"sync"
 
 	"github.com/klauspost/compress/flate"
-	"github.com/klauspost/compress/zstd"
 
 	"halorun/internal/codec/inflate"
 	"halorun/internal/codec/zstdblock"
@@ -24,8 +23,7 @@ const segmentBytes = 512 << 10
 type Encoder struct {
 	given, out             Output // the rows of Encode, and those of the file
 	rowBytes               int
-	rows                   int  // per segment
-	tile                   bool // the strip is a tile of Tiles
+	rows                   int // per segment
 	big                    bool
 	header                 []byte
 	offsets                int       // where header has the table of strip offsets
@@ -39,8 +37,7 @@ type encodeScratch struct {
 	groups   []byte // of a row, for predictor 3
 	deflate  *flate.Writer
 	deflated bytes.Buffer
-	zstd     *zstd.Encoder
-	zstdTile *zstdblock.Encoder
+	zstd     *zstdblock.Encoder
 	lzw      *lzwTable
 }
 
@@ -173,30 +170,12 @@ func (e *Encoder) encodeStrip(dst []byte, rows [][]byte) ([]byte, error) {
 		}
 		return packLZW(dst, s.strip, s.lzw), nil
 	case Zstd:
-		return e.encodeZstd(dst, s)
+		if s.zstd == nil {
+			s.zstd = zstdblock.NewEncoder(e.out.Level)
+		}
+		return s.zstd.Append(dst, s.strip, e.out.Type.Bytes())
 	}
 	return e.encodeDeflate(dst, s)
-}
-
-func (e *Encoder) encodeZstd(dst []byte, s *encodeScratch) ([]byte, error) {
-	if e.tile {
-		if s.zstdTile == nil {
-			s.zstdTile = zstdblock.NewEncoder(e.out.Level)
-		}
-		return s.zstdTile.Append(dst, s.strip, e.out.Type.Bytes())
-	}
-	if s.zstd == nil { // strips keep the bytes of released versions
-		level := zstd.SpeedFastest
-		if e.out.Level > 0 {
-			level = zstd.EncoderLevelFromZstd(e.out.Level)
-		}
-		var err error
-		s.zstd, err = zstd.NewWriter(nil, zstd.WithEncoderLevel(level), zstd.WithEncoderConcurrency(1), zstd.WithEncoderCRC(false))
-		if err != nil {
-			return dst, err
-		}
-	}
-	return s.zstd.EncodeAll(s.strip, dst), nil
 }
 
 // encodeDeflate writes the frame of RFC 1950 itself, since package zlib has a slow checksum.

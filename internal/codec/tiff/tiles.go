@@ -94,7 +94,6 @@ func NewTiles(o Tiled) (*Tiles, error) {
 // prepare makes the encoders of a tile.
 func (t *Tiles) prepare(tile Output) (err error) {
 	t.tile = newStripEncoder(tile)
-	t.tile.tile = true
 	switch {
 	case tile.Compression != JPEG:
 		return tile.Check()

@@ -31,7 +31,6 @@ type Output struct {
 	Z           metadata.Axis    // of the stack that the image is a plane of
 	Compression string           // none, blosc, zstd, gzip, or zlib if Zarr2
 	Level       int
-	Fast        bool // zstd searches less; see zstdblock.Encoder.Fast
 }
 
 // Describe sets Axes, Geo and Legend.
@@ -102,9 +101,6 @@ func (w *Writer) Encode(dst []byte, sizes []uint32, b pyramid.Chunk, rows [][]by
 		return nil, err
 	}
 	defer c.release()
-	if c.zstd != nil {
-		c.zstd.Fast = w.Fast
-	}
 	c.constant = c.constant[:0]
 	size, perBlock := w.chunks(b.Level)
 	le, planes := binary.LittleEndian, slices.Collect(slices.Chunk(rows, len(rows)/w.layout.Slab(b.Level, b.Slab).Len()))

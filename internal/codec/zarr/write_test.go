@@ -180,7 +180,7 @@ func TestFillValuesThatAreNotFinite(t *testing.T) {
 
 func TestEncodeRefusesALevelThatGzipLacks(t *testing.T) {
 	o := onePixel()
-	o.Compression, o.Level = "gzip", 10
+	o.Compression, o.Level = "gzip", 11
 
 	if _, err := NewWriter(o).Encode(nil, make([]uint32, 1), pyramid.Chunk{}, [][]byte{{1, 2}}); err == nil {
 		t.Error("got no error")

@@ -108,7 +108,7 @@ func (c *chunkWriter) compressOnce(dst []byte, w *Writer, size pyramid.Size) (_ 
 // compress appends the chunk that was taken.
 func (c *chunkWriter) compress(dst []byte, w *Writer, size pyramid.Size) ([]byte, error) {
 	plain := func(dst, src []byte) ([]byte, error) {
-		if w.Labels && w.Type.Bytes() == 4 && w.layout.Depths != nil { // flat chunks keep their bytes
+		if w.Labels && w.Type.Bytes() == 4 {
 			return c.zstd.AppendLabels(dst, src, size.Width, size.Height)
 		}
 		return c.zstd.Append(dst, src, w.Type.Bytes())

@@ -1,13 +1,14 @@
-// Package zstdblock compresses the blocks of pyramids as frames of Zstandard (RFC 8878).
+// Package zstdblock compresses strips, tiles and chunks as frames of Zstandard (RFC 8878).
 //
 // In noisy samples most matches are short accidents. General encoders take them all, which is slow, and often
 // longer than the literals would be. This encoder takes a match only if it saves bits. The library also gets its
-// turn, and the smaller frame is kept, at levels from 10 on and for blocks that shrink to a fifth, such as labels.
+// turn, and the smaller frame is kept, at levels from 10 on and for blocks that shrink to a sixteenth, such as labels.
 // Its search is better there.
 package zstdblock
 
 import (
 	"encoding/binary"
+	"math"
 	"math/bits"
 
 	"github.com/klauspost/compress/huff0"
@@ -22,12 +23,8 @@ const (
 // The types of a frame's blocks.
 const rawBlock, compressedBlock = 0, 2
 
-// Encoder is for one goroutine. Its bytes depend only on the level, Fast and the samples.
+// Encoder is for one goroutine. Its bytes depend only on the level and the samples.
 type Encoder struct {
-	// Fast gives the library its turn only for blocks that shrink to a sixteenth. Smooth samples, which shrink to a
-	// fifth, then take half the time.
-	Fast bool
-
 	level   zstd.EncoderLevel
 	library *zstd.Encoder
 	other   []byte // the library's frame
@@ -38,7 +35,8 @@ type Encoder struct {
 
 // NewEncoder returns an Encoder for a level from 1 to 22.
 func NewEncoder(level int) *Encoder {
-	e, entries := &Encoder{level: zstd.EncoderLevelFromZstd(level)}, 1<<14
+	// The library's highest level needs more memory than a job plans for a thread.
+	e, entries := &Encoder{level: min(zstd.EncoderLevelFromZstd(level), zstd.SpeedBestCompression)}, 1<<14
 	if e.level >= zstd.SpeedBetterCompression { // 2 % smaller, but the table crowds the second cache
 		entries = 1 << 15
 	}
@@ -49,14 +47,12 @@ func NewEncoder(level int) *Encoder {
 // Append appends a frame with samples of the given size in bytes. The frame states the size of its content, which
 // some decoders need.
 func (e *Encoder) Append(dst, src []byte, sampleBytes int) ([]byte, error) {
-	start := len(dst)
-	dst = e.appendFrame(dst, src, sampleBytes)
-	size, share := len(dst)-start, 5
-	if e.Fast {
-		share = 16
-	}
-	if len(src) <= zstd.MinWindowSize || e.level < zstd.SpeedBestCompression && size > len(src)/share {
-		return dst, nil
+	start, size := len(dst), math.MaxInt
+	if own := e.appendFrame(dst, src, sampleBytes); own != nil {
+		dst, size = own, len(own)-start
+		if len(src) <= zstd.MinWindowSize || (e.level < zstd.SpeedBestCompression && size > len(src)/labelShare) {
+			return dst, nil
+		}
 	}
 	if e.library == nil {
 		var err error
@@ -72,11 +68,14 @@ func (e *Encoder) Append(dst, src []byte, sampleBytes int) ([]byte, error) {
 	return dst, nil
 }
 
+// appendFrame returns nil if the first of many blocks shrinks as labels do. The library then takes the samples alone.
 func (e *Encoder) appendFrame(dst, src []byte, sampleBytes int) []byte {
 	clear(e.table)
+	mayGiveUp := len(src) > 4*blockBytes && e.level < zstd.SpeedBestCompression
 	return e.appendBlocks(dst, src, blockBytes, func(lo, hi int) bool {
 		e.match(src, lo, hi, sampleBytes)
-		return true
+		isFlat := len(e.literals)+2*len(e.sequences) <= blockBytes/labelShare
+		return !(lo == 0 && mayGiveUp && isFlat)
 	})
 }
 

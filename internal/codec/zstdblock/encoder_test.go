@@ -51,6 +51,9 @@ func TestFramesDecode(t *testing.T) {
 			t.Fatalf("the frame depends on earlier ones, or failed: %v", err)
 		}
 		for _, frame := range [][]byte{frame[len("before"):], used.appendFrame(nil, src, size)} {
+			if frame == nil { // appendFrame has left flat samples to the library
+				continue
+			}
 			var h zstd.Header
 			if err := h.Decode(frame); err != nil || !h.HasFCS || h.FrameContentSize != uint64(len(src)) {
 				t.Fatalf("header %+v for %d bytes: %v", h, len(src), err)

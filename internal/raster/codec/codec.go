@@ -1,5 +1,5 @@
 // Package codec runs halorun-codec, a program that lies beside halorun. It decodes HEIC and AVIF, and
-// encodes WebP. Its libraries are WebAssembly, which takes long to start and much memory. So only
+// encodes WebP. Its decoders are WebAssembly, which takes long to start and much memory. So only
 // images that need it start it, and a process stays for the next image. Each image gets a new
 // instance of its library.
 //
@@ -24,7 +24,7 @@ const Version = "2"
 
 // Protocol is the first argument of halorun-codec. Raise its second number with every change of the
 // arguments or the tasks.
-const Protocol = Version + ".1"
+const Protocol = Version + ".2"
 
 // What the program does, as the first word of a task.
 const (
@@ -39,14 +39,14 @@ const Lossless = "lossless"
 // ProgramBytes is about the memory of the program itself.
 const ProgramBytes = 64 << 20
 
-// EncodingMemory returns how many bytes encoding takes, apart from ProgramBytes: for a grainy
-// photograph at the highest quality, and for pure noise. Alpha is always encoded without loss.
-func EncodingMemory(pixels int64, losslessOrAlpha bool) (photograph, noise int64) {
+// EncodingMemory returns how many bytes encoding a grainy photograph takes at the highest quality, apart
+// from ProgramBytes. Alpha is always encoded without loss.
+func EncodingMemory(pixels int64, losslessOrAlpha bool) int64 {
 	const fixed = 32 << 20
 	if losslessOrAlpha {
-		return fixed + 40*pixels, fixed + 48*pixels
+		return fixed + 40*pixels
 	}
-	return fixed + 22*pixels, fixed + 40*pixels
+	return fixed + 22*pixels
 }
 
 // EncodingSeconds returns how long that may take on one processor.

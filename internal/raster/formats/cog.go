@@ -19,7 +19,7 @@ var _ = raster.Register(raster.Format{
 		Code: raster.Code{Codec: "halorun/tiff", Doc: "tiles and OME-XML; levels in SubIFDs with --pyramid; " +
 			"all types but integers of 64 bits; any number of bands; stacks"},
 		Types:    omeTypes,
-		AnyBands: true, Palette: true, Alpha: true, Usual: "none", Compressions: omeCompressions, Meta: omeCapacity(),
+		AnyBands: true, Palette: true, Alpha: true, Usual: "none", Compressions: omeCompressions, UsesCompressor: tiffUsesCompressor, Meta: omeCapacity(),
 		Levels: raster.LevelsOnRequest, White: raster.WhiteAsHint, Rules: tiffRules{},
 		Container: func(o raster.Output) (pyramid.Container, error) { return tiffTiles(o, tiff.OME) },
 		Stack:     tiffStack,
@@ -40,7 +40,7 @@ var _ = raster.Register(raster.Format{
 		Code: raster.Code{Codec: "halorun/tiff", Doc: "Cloud Optimized GeoTIFF: tiles and overviews in GDAL's order; " +
 			"all types, any number of bands, or a palette"},
 		Types: raster.AllTypes, AnyBands: true, Palette: true, Alpha: true, Usual: "deflate",
-		Compressions: tiffCompressions, Meta: tiffCapacity,
+		Compressions: tiffCompressions, UsesCompressor: tiffUsesCompressor, Meta: tiffCapacity,
 		Levels: raster.AlwaysLevels, Masks: raster.MasksBesideJPEG, White: raster.WhiteAsHint, Rules: tiffRules{},
 		Container: func(o raster.Output) (_ pyramid.Container, err error) {
 			o.Pyramid = true

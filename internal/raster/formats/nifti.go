@@ -54,6 +54,7 @@ func niftiFormat(name, title string, order int, recognise func([]byte) bool) ras
 			Code:  raster.Code{Codec: "halorun/nifti", Doc: "all types, any number of bands; stacks; version 2 if an axis has more than 32767 voxels"},
 			Types: raster.AllTypes, AnyBands: true, Alpha: true,
 			Rules: niftiRules{}, Plane: niftiPlane, Stack: niftiStack, Reorder: niftiReorder,
+			UsesCompressor: func(o raster.Output) bool { return o.Format == GzippedNIfTI },
 		},
 	}
 }

@@ -20,6 +20,7 @@ var _ = raster.Register(raster.Format{
 		Code:    raster.Code{Codec: "halorun/png", Doc: "grey or RGB of 8 or 16 bits, or a palette"},
 		Purpose: "without loss", Types: raster.UnsignedTypes, Palette: true, Alpha: true, MaxSide: source.MaxSide,
 		Compressions: []raster.Compression{{Name: "deflate", Most: 9, Unnamed: true}}, Usual: "fast",
+		UsesCompressor: func(raster.Output) bool { return true },
 		Meta: metadata.Capacity{
 			ICC: metadata.MaxICC, EXIF: metadata.MaxEXIF, XMP: metadata.MaxXMP, IPTC: metadata.MaxText / 4,
 			Resolution: metadata.OwnResolution, Colours: true, Texts: metadata.AllTexts,

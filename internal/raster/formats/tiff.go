@@ -36,7 +36,7 @@ var _ = raster.Register(raster.Format{
 		Code: raster.Code{Codec: "halorun/tiff", Revision: 1, Doc: "all types, any number of bands, or a palette; stacks; " +
 			"tiles with --block, overviews with --pyramid; BigTIFF from 4 GiB on"},
 		Purpose: "for other programs", Types: raster.AllTypes, AnyBands: true, Palette: true, Alpha: true, Usual: "none",
-		Compressions: tiffCompressions, Meta: tiffCapacity,
+		Compressions: tiffCompressions, UsesCompressor: tiffUsesCompressor, Meta: tiffCapacity,
 		Levels: raster.LevelsOnRequest, Masks: raster.KeepsMasks, White: raster.WhiteAsHint,
 		Pages: true, OME: "ome-tiff", Rules: tiffRules{},
 		Check:   func(o raster.Output) error { return tiffOutput(o).Check() },

@@ -1,6 +1,7 @@
 package formats
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"math"
@@ -52,6 +53,12 @@ func tiffOutput(o raster.Output) tiff.Output {
 		t.Compression, t.Level = tiff.Compression(o.Compression), o.Level
 	}
 	return t
+}
+
+// tiffUsesCompressor implements Encoding.UsesCompressor. The tiles of a mask are always in deflate.
+func tiffUsesCompressor(o raster.Output) bool {
+	method := tiff.Compression(cmp.Or(o.Compression, o.Writes().Usual))
+	return method == tiff.Deflate || method == tiff.Zstd || (o.InChunks() && tiffOutput(o).HasMask())
 }
 
 // storedNodata returns Nodata as the samples have it. The float64 for the greatest integer of 64 bits is too large by

@@ -30,8 +30,7 @@ var _ = raster.Register(raster.Format{
 		Compressions: []raster.Compression{{Name: codec.Lossless}}, Usual: "lossy",
 		Meta: metadata.Capacity{ICC: metadata.MaxICC, EXIF: metadata.MaxEXIF, XMP: metadata.MaxXMP, Resolution: metadata.InEXIF},
 		Beside: func(o raster.Output) int64 {
-			photograph, _ := codec.EncodingMemory(int64(o.Width)*int64(o.Height), o.Compression == codec.Lossless || o.Alpha)
-			return codec.ProgramBytes + photograph
+			return codec.ProgramBytes + codec.EncodingMemory(int64(o.Width)*int64(o.Height), o.Compression == codec.Lossless || o.Alpha)
 		},
 		Rules: webpRules{}, Encoder: newWholeEncoder, Animate: animateWebP,
 		Joiner: func(o raster.Output, _ raster.Encoder, to raster.Destination) raster.Joiner {

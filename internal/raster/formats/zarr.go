@@ -49,8 +49,7 @@ func zarrOutput(o raster.Output) zarr.Output {
 		Samples: o.ChunkSamples(),
 		Zarr2:   o.Format == "ome-zarr-0.4", Block: o.Block, BlockZ: o.BlockZ, Z: o.Z, Compression: o.Compression, Level: o.Level,
 		Labels: o.MarksLabels(), Mask: o.Mask == metadata.MaskIsAlpha && o.KeepsAll,
-		RGB:  o.LeadingRole() == metadata.Red,
-		Fast: o.Stacked, // single images keep the bytes of their checkpoints
+		RGB: o.LeadingRole() == metadata.Red,
 	}
 	z.Describe(o.Meta)
 	if z.Labels {

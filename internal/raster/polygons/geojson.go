@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"halorun/internal/notice"
+	"halorun/internal/plaintext"
 	"halorun/internal/portable"
 	"halorun/internal/table"
 )
@@ -69,14 +70,8 @@ func Parse(from io.Reader, size int64) (*Set, error) {
 	if size > mostFileBytes {
 		return nil, fmt.Errorf("GeoJSON is limited to %d GiB; "+remedy, mostFileBytes>>30)
 	}
-	p, r := parser{Set: &Set{Properties: new(table.Properties)}}, bufio.NewReader(from)
-	switch begin, _ := r.Peek(2); string(begin) { // the scanner reports errors
-	case "\xef\xbb":
-		_, _ = r.Discard(len("\ufeff"))
-	case "\xff\xfe", "\xfe\xff":
-		p.fail("the file is UTF-16; save it as UTF-8")
-	}
-	p.scanner = bufio.NewScanner(r)
+	p := parser{Set: &Set{Properties: new(table.Properties)}}
+	p.scanner = bufio.NewScanner(plaintext.NewReader(from))
 	p.scanner.Buffer(make([]byte, min(size, 4<<20)), longestToken)
 	p.scanner.Split(p.split)
 	for p.err == nil && p.scanner.Scan() {
@@ -87,7 +82,7 @@ func Parse(from io.Reader, size int64) (*Set, error) {
 			p.feature()
 		}
 	}
-	err := cmp.Or(p.err, p.scanner.Err())
+	err := cmp.Or(p.scanner.Err(), p.err) // an error of the scanner cuts the text short
 	if err == bufio.ErrTooLong {
 		err = fmt.Errorf("invalid GeoJSON: a value has more than %d MiB", longestToken>>20)
 	}

@@ -39,7 +39,7 @@ func (c *checked) Read(b Box) error {
 	if full, ok := errors.AsType[*scratch.Error](err); ok { // the file is not at fault
 		return cmp.Or(f.Cancelled(), fmt.Errorf("%s%w", MessagePrefix(c.name), full))
 	}
-	return cmp.Or(f.Cancelled(), error(&InputError{c.name, err}))
+	return cmp.Or(f.Cancelled(), error(&InputError{Name: c.name, Err: err}))
 }
 
 func (c *checked) fetchAndRead(b Box) (err error) {

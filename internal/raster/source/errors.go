@@ -19,6 +19,8 @@ import (
 type InputError struct {
 	Name string
 	Err  error
+	// Remedy follows the message about a missing file. It may be "".
+	Remedy notice.Text
 }
 
 func (e *InputError) Error() string { return e.Words().String() }
@@ -27,7 +29,7 @@ func (e *InputError) Words() notice.Text {
 	var path *fs.PathError
 	switch {
 	case errors.Is(e.Err, fs.ErrNotExist):
-		return notice.Quote(MessagePrefix(e.Name)+storage.WhyMissing(e.Name)) + ownNameRemedy(e.Name)
+		return notice.Quote(MessagePrefix(e.Name)+storage.WhyMissing(e.Name)) + cmp.Or(e.Remedy, ownNameRemedy(e.Name))
 	case errors.As(e.Err, &path):
 		return notice.Textf("%scannot %s the file: %v", MessagePrefix(e.Name), path.Op, path.Err)
 	}
@@ -74,7 +76,7 @@ func InPart(role, name string, err error) error {
 	} else if path, ok := errors.AsType[*fs.PathError](err); ok {
 		cause = notice.IO.Wrap(path.Err)
 	}
-	return notice.Because(cause, "%s%v", role, &InputError{name, err})
+	return notice.Because(cause, "%s%v", role, &InputError{Name: name, Err: err})
 }
 
 // UnlessFailed returns the error of a failed read of a file if there was one, and otherwise err. Parsers and

@@ -66,7 +66,7 @@ func TestAnyMemoryAndBatch(t *testing.T) {
 	for range 200 {
 		shape := kernels.Shape{Width: 1 + rng.IntN(40), Height: 1 + rng.IntN(40), Channels: 1}
 		code := kernels.UserCode{Bands: 1, Block: 2 + rng.IntN(12), Halo: rng.IntN(1 << rng.IntN(5)), Batch: rng.IntN(6)}
-		op, rows := kernels.NewGrid(code, shape, kernels.Pixel{}), rowbuf.New(shape.Height, shape.Width)
+		op, rows := kernels.Holes{}.NewGrid(code, shape, kernels.Pixel{}, nil), rowbuf.New(shape.Height, shape.Width)
 		for i := range shape.Width * shape.Height {
 			rows[i/shape.Width][i%shape.Width] = byte(1 + rng.IntN(255))
 		}
@@ -112,7 +112,7 @@ func TestAnyMemoryAndBatch(t *testing.T) {
 // Progress is reported while a result moves to the scratch file, and that result is whole afterwards.
 func TestProgressWhileSpilling(t *testing.T) {
 	t.Parallel()
-	op := kernels.NewGrid(kernels.UserCode{Bands: 1, Block: 4}, kernels.Shape{Width: 4, Height: 4, Channels: 1}, kernels.Pixel{})
+	op := kernels.Holes{}.NewGrid(kernels.UserCode{Bands: 1, Block: 4}, kernels.Shape{Width: 4, Height: 4, Channels: 1}, kernels.Pixel{}, nil)
 	var g *Grid
 	unlocked := false
 	g = New(op, Config{Memory: 1 << 20, Scratch: func() (*os.File, error) {
@@ -139,7 +139,7 @@ func TestProgressWhileSpilling(t *testing.T) {
 
 // Nothing else would free shared memory.
 func TestCloseReturnsAllMemory(t *testing.T) {
-	op := kernels.NewGrid(kernels.UserCode{Bands: 1, Block: 256}, kernels.Shape{Width: 512, Height: 256, Channels: 1}, kernels.Pixel{})
+	op := kernels.Holes{}.NewGrid(kernels.UserCode{Bands: 1, Block: 256}, kernels.Shape{Width: 512, Height: 256, Channels: 1}, kernels.Pixel{}, nil)
 	g := New(op, Config{Memory: 1 << 20, Scratch: scratch.InMemory})
 	kept, ofLateCall := g.store.buffer(op.BatchBytes()), g.store.buffer(op.BatchBytes())
 	if shared.Find(kept) == nil {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"strings"
+	"unicode"
 
 	"golang.org/x/text/unicode/norm"
 )
@@ -31,7 +32,7 @@ func Parse(text []byte, folder string, images Images) (*Labels, error) {
 	lines, spellings, begun := map[int]int{}, map[string]string{}, false
 	for _, r := range rows {
 		n, indexed := names.find(r.image)
-		kind := norm.NFC.String(strings.Join(strings.Fields(r.kind), " "))
+		kind := norm.NFC.String(strings.Join(strings.FieldsFunc(r.kind, isBlank), " "))
 		begun = begun || indexed || filepath.Ext(r.image) != ""
 		switch {
 		case !begun, !indexed && strings.HasPrefix(r.image, "#"): // a title or a comment
@@ -60,6 +61,11 @@ func Parse(text []byte, folder string, images Images) (*Labels, error) {
 		return nil, fmt.Errorf("no indexed image has a label: %s", l.Warnings[0])
 	}
 	return nil, errors.New("no indexed image has a label; write an image, a tab and its kind in each line")
+}
+
+// isBlank includes what copied text brings along unseen, which would make another kind.
+func isBlank(c rune) bool {
+	return unicode.IsSpace(c) || unicode.IsControl(c) || c == '\u200b' || c == '\ufeff'
 }
 
 func (l *Labels) warn(r row, format string, args ...any) {

@@ -46,9 +46,10 @@ func TestForms(t *testing.T) {
 		"photos/a.jpg\tcat\n../photos/sub/é,b.jpg\tdog",
 		f.Path(0) + "\tcat\t0.93\nlink/sub/é,b.jpg\tdog\t0.5\n",
 		"\ufeffpicture,kind\r\n./a.jpg,cat\r\n\"sub/é,b.jpg\", \"dog\"\r\nc.jpg,\r\n,\r\n",
-		"sep=;\nBild;Art\na.jpg;cat\nsub/\xe9,b.jpg;dog\n",
+		"sep=;\nBild;Art\na.jpg;cat\nsub/é,b.jpg;dog\u200b\x1a\n",
 		"Pets\n\nNo\tLabel\tFile\n1\t cat \t a.jpg\n# c.jpg\n2\tdog\tsub/e\u0301,b.jpg\n",
 		"a.jpg,cat\na.jpg,cat\nsub/é,b.jpg\tdog\n",
+		"Pets,\n,\nkind,picture\ncat,a.jpg\n\"\ndog\",\"sub/é,b.jpg\"\n",
 		string(utf16),
 	} {
 		wantKinds(t, text, f, map[int]string{0: "cat", 1: "dog"})
@@ -76,7 +77,8 @@ func TestMistakes(t *testing.T) {
 		"a.jpg,\"big\ncat\"":              {"line 1", "quote"},
 		"\nz.jpg\tcat":                    {"line 2", "z.jpg"},
 		"":                                {"tab"},
-		"PK\x03\x04\x14\x00":              {"CSV"},
+		"PK\x03\x04\x14\x00":              {"not text"},
+		"a.jpg\tcat\nb.jpg\tK\xe4fer":     {"line 2", "encoding"},
 	} {
 		if _, err := Parse([]byte(text), ".", f); !testfacts.States(err, facts...) {
 			t.Errorf("%q: %v", text, err)

@@ -12,7 +12,6 @@ import (
 // jsonTree parses JSON, or returns nil if the text is not JSON. The YAML parser reads most JSON,
 // but not tabs and not escapes for characters of more than 16 bits.
 func jsonTree(text []byte) *yaml.Node {
-	text = bytes.TrimPrefix(text, []byte("\ufeff"))
 	if trimmed := bytes.TrimLeft(text, " \t\r\n"); len(trimmed) == 0 || trimmed[0] != '{' || !json.Valid(text) {
 		return nil
 	}

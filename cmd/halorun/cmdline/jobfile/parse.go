@@ -107,7 +107,10 @@ func Read(name string, stdin io.Reader, flags []cmdline.Flag) (*File, error) {
 // line number.
 func Parse(name string, text []byte, flags []cmdline.Flag) (*File, error) {
 	f := &File{Name: name, lines: make(map[string]int)}
-	text = plaintext.Decode(text)
+	text, err := plaintext.Decode(text)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
 	root, err := tree(text)
 	if err != nil {
 		return nil, syntax(name, string(text), err)

@@ -1,10 +1,12 @@
 package s3
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"net/http"
 	"net/url"
 	"os"
@@ -444,9 +446,20 @@ func TestFlawedProfilesAndVariables(t *testing.T) {
 }
 
 func TestProfilesSkipBlankLinesAndComments(t *testing.T) {
-	section := parseSections("[a]\n\nkey = 1\n;key = 2\n#key = 3\n")["a"]
-	if len(section) != 1 || section["key"] != "1" {
-		t.Error(section)
+	sections, err := parseSections([]byte("[a]\n\nkey = 1\n;key = 2\n#key = 3\n"))
+	if section := sections["a"]; len(section) != 1 || section["key"] != "1" {
+		t.Error(section, err)
+	}
+}
+
+func TestProfilesKeepValuesAsWritten(t *testing.T) {
+	text := "\ufeff[profile  \"a b\"]\r\nSecret = x#y;z\\\r\nquoted: \"q\"\r\nempty =\r\ns3 =\r\n  Endpoint_URL = http://h:9/?a=b\r\nregion = r\r\n"
+	want := map[string]string{"secret": `x#y;z\`, "quoted": `"q"`, "s3.endpoint_url": "http://h:9/?a=b", "region": "r"}
+	if sections, err := parseSections([]byte(text)); !maps.Equal(sections["profile a b"], want) {
+		t.Error(sections, err)
+	}
+	if _, err := parseSections([]byte("[hush")); err == nil || strings.Contains(err.Error(), "hush") {
+		t.Errorf("an open section gives %v", err)
 	}
 }
 
@@ -479,7 +492,7 @@ func TestGuessedEncryptionShowsTheRealObstacle(t *testing.T) {
 func TestLargestFileOfProfiles(t *testing.T) {
 	path := t.TempDir() + "/config"
 	for _, size := range []int64{maxProfileFile, maxProfileFile + 1} {
-		if err := errors.Join(os.WriteFile(path, []byte("#"), 0o600), os.Truncate(path, size)); err != nil {
+		if err := os.WriteFile(path, bytes.Repeat([]byte("#"), int(size)), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := readSections(variables(""), path); (err != nil) != (size > maxProfileFile) {

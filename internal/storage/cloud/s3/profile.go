@@ -11,6 +11,10 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+
+	"gopkg.in/ini.v1"
+
+	"halorun/internal/plaintext"
 )
 
 const maxProfileFile = 16 << 20 // bytes
@@ -68,37 +72,38 @@ func readSections(getenv environment, path string) (map[string]map[string]string
 	} else if len(text) > maxProfileFile {
 		return nil, fmt.Errorf("%s is too large for a file of AWS profiles (more than %d MiB)", path, maxProfileFile>>20)
 	}
-	return parseSections(string(text)), nil
+	sections, err := parseSections(text)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return sections, nil
 }
 
-// parseSections reads the dialect of INI that aws uses. Lines that are indented below a key without a value are
-// nested in it.
-func parseSections(text string) map[string]map[string]string {
-	sections, section := map[string]map[string]string{}, map[string]string{}
-	parent, parentIndent := "", 0
-	for raw := range strings.Lines(strings.TrimPrefix(text, "\ufeff")) {
-		line, indent := strings.TrimSpace(raw), len(raw)-len(strings.TrimLeft(raw, " \t"))
-		switch {
-		case line == "" || line[0] == '#' || line[0] == ';':
-		case line[0] == '[':
-			name, _, _ := strings.Cut(line[1:], "]")
-			name = strings.Join(strings.Fields(strings.ReplaceAll(name, `"`, "")), " ")
-			if sections[name] == nil {
-				sections[name] = map[string]string{}
-			}
-			section, parent = sections[name], ""
-		case strings.ContainsAny(line, "=:"):
-			at := strings.IndexAny(line, "=:")
-			key, value := strings.ToLower(strings.TrimSpace(line[:at])), strings.TrimSpace(line[at+1:])
-			if parent != "" && indent > parentIndent {
-				section[parent+"."+key] = value
-			} else if value == "" {
-				parent, parentIndent = key, indent
-			} else {
-				parent = ""
-				section[key] = value
+// parseSections reads the dialect of INI that aws uses.
+func parseSections(text []byte) (map[string]map[string]string, error) {
+	text, err := plaintext.Decode(text)
+	if err != nil {
+		return nil, err
+	}
+	file, err := ini.LoadSources(ini.LoadOptions{
+		AllowNestedValues: true, IgnoreContinuation: true, IgnoreInlineComment: true,
+		InsensitiveKeys: true, PreserveSurroundedQuote: true, SkipUnrecognizableLines: true,
+	}, text)
+	if err != nil { // its text may show a secret
+		return nil, errors.New("not an INI file; check it with 'aws configure list'")
+	}
+
+	sections := map[string]map[string]string{}
+	for _, section := range file.Sections() {
+		values := section.KeysHash()
+		for _, parent := range section.Keys() {
+			for _, line := range parent.NestedValues() {
+				key, value, _ := strings.Cut(line, "=")
+				values[parent.Name()+"."+strings.ToLower(strings.TrimSpace(key))] = strings.TrimSpace(value)
 			}
 		}
+		maps.DeleteFunc(values, func(_, value string) bool { return value == "" })
+		sections[strings.Join(strings.Fields(strings.ReplaceAll(section.Name(), `"`, "")), " ")] = values
 	}
-	return sections
+	return sections, nil
 }

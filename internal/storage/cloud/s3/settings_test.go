@@ -205,9 +205,10 @@ func TestInstanceRole(t *testing.T) {
 func FuzzProfiles(f *testing.F) {
 	f.Add("[profile a]\ns3 =\n  b = c\nd: e\n[")
 	f.Fuzz(func(t *testing.T, text string) {
-		for _, section := range parseSections(text) {
+		sections, _ := parseSections([]byte(text)) // an error leaves none
+		for _, section := range sections {
 			for key, value := range section {
-				if strings.Contains(key+value, "\n") {
+				if strings.Contains(key, "\n") || value == "" {
 					t.Errorf("%q = %q", key, value)
 				}
 			}

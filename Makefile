@@ -49,7 +49,7 @@ QUICK := ./hostfiles ./comm ./cmd/halorun ./cmd/halorun-codec \
 	$(addprefix ./launcher/,. jobs observe roster sent transport) \
 	$(addprefix ./ranks/,. checkpoint/... folder plan sink) \
 	$(addprefix ./kernels/,. dtype formula stats) \
-	$(addprefix ./internal/,raster/... recipe recipe/compute spill table files plaintext sheet spelling worker/grid storage/... metadata/... samples codec/...)
+	$(addprefix ./internal/,raster/... recipe recipe/compute spill table files plaintext csvlist spelling worker/grid storage/... metadata/... samples codec/...)
 
 test: build ## run the main tests, with Go alone
 	@HALORUN_TEST_MODE=quick $(SEEDS) RAPID_CHECKS=50 $(TEST) "; 'make check' runs all tests" \

@@ -279,4 +279,3 @@ func TestOnlyLauncherHasParquet(t *testing.T) {
 		}
 	}
 }
-

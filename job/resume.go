@@ -33,6 +33,9 @@ import (
 	"halorun/ranks/checkpoint/ledger"
 )
 
+// compression is the name of raster.CompressorRevision among the revisions of a job.
+const compression = "compression"
+
 // openRecord creates the job's record, or continues that of an earlier job. It returns nil if the
 // job cannot be resumed because INPUT or OUTPUT is a stream, or if checkpoints are off.
 func (r *run) openRecord(ctx context.Context, img *image) (*jobRecord, error) {
@@ -74,7 +77,7 @@ func (r *run) openRecord(ctx context.Context, img *image) (*jobRecord, error) {
 
 	// Otherwise it may continue an earlier attempt. Only the pieces of an unfinished file depend on the compressor.
 	if img.JoinsCompressedPieces() {
-		rec.job.Revisions["compression"] = raster.CompressorRevision
+		rec.job.Revisions[compression] = raster.CompressorRevision
 		identity := sha256.Sum256(fmt.Append(rec.job.Ledger, raster.CompressorRevision))
 		rec.job.Ledger = identity[:]
 	}
@@ -202,8 +205,11 @@ func (rec *jobRecord) resumeEarlier(ctx context.Context) error {
 	if err := rec.checkPartners(ctx, old); err != nil {
 		return err
 	}
-	if changed := recipe.Revisions(rec.job.Revisions).Changed(old.Revisions); len(changed) > 0 {
-		rec.warnf("job %s starts from the beginning: this version of Halorun writes other bytes than version %s (%s)", old.ID, old.Version, strings.Join(changed, ", "))
+	if changed := recipe.Revisions(rec.job.Revisions).Changed(old.Revisions); slices.Equal(changed, []string{compression}) {
+		rec.warnf("job %s starts from the beginning: this version of Halorun compresses the same pixels differently than version %s", old.ID, old.Version)
+		return rec.restart(ctx, old)
+	} else if len(changed) > 0 {
+		rec.warnf("job %s starts from the beginning: this version of Halorun gives different results than version %s (%s)", old.ID, old.Version, strings.Join(changed, ", "))
 		return rec.restart(ctx, old)
 	}
 	if rec.Checkpoint.Full && old.Full == "" && !storage.IsAddress(old.Input) {

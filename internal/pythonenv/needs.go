@@ -2,7 +2,6 @@ package pythonenv
 
 import (
 	"archive/tar"
-	"bytes"
 	"crypto/sha256"
 	"fmt"
 	"io"
@@ -14,9 +13,11 @@ import (
 	"strconv"
 	"strings"
 
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+
 	"halorun/internal/files"
 	"halorun/internal/notice"
-	"halorun/internal/plaintext"
 	"halorun/internal/platform"
 )
 
@@ -58,14 +59,9 @@ type Script struct{ path, metadata string }
 
 // AddScript adds the metadata of the file with an absolute path, if it has any (PEP 723).
 func (n *Needs) AddScript(path string, source []byte) error {
-	if !bytes.Contains(source, []byte("# /// script")) { // Python itself reads further encodings
-		return nil
-	}
-	decoded, err := plaintext.Decode(source)
-	if err != nil {
-		return fmt.Errorf("%s: %w", path, err)
-	}
-	text := string(decoded)
+	// Unlike plaintext.Decode, this passes the other encodings that Python reads.
+	decoded, _, _ := transform.Bytes(unicode.BOMOverride(transform.Nop), source) // it has no errors
+	text := strings.ReplaceAll(string(decoded), "\r\n", "\n")
 	begun := len(regexp.MustCompile(`(?m)^# /// script\s*$`).FindAllString(text, -1))
 	block := regexp.MustCompile(`(?m)^# /// script\n((?:#(?: .*)?\n)*?)# ///$`).FindStringSubmatch(text)
 	if begun == 0 {

@@ -37,7 +37,7 @@ type Code struct {
 	Codec string // for reports
 	// Revision rises with every change that reads other samples from the same file, or writes other samples
 	// or metadata for the same image. Finished work of an older revision is not used again. For other
-	// compressed bytes alone, raise CompressorRevision.
+	// compressed bytes alone, or another lossy encoding of the same quality, raise CompressorRevision.
 	Revision int
 }
 

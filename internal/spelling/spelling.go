@@ -70,8 +70,8 @@ func Hint(names []string) string {
 	return "did you mean " + strings.Join(names, " or ") + "? "
 }
 
-// distance returns the number of letters that are inserted, deleted or replaced between a and b. Swapped
-// letters count as one edit.
+// distance returns the number of letters that are inserted, deleted or replaced between a and b. Two edits
+// that only reorder letters count as one.
 func distance(a, b string) int {
 	edits := smetrics.WagnerFischer(a, b, 1, 1, 1)
 	letters := func(s string) []byte { return slices.Sorted(slices.Values([]byte(s))) }

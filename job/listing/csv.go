@@ -5,11 +5,11 @@ import (
 	"io"
 	"strings"
 
+	"halorun/internal/csvlist"
 	"halorun/internal/raster"
-	"halorun/internal/sheet"
 )
 
-// pathTitles are the titles of a column with paths, for sheet.Open.
+// pathTitles are the titles of a column with paths, for csvlist.Open.
 const pathTitles = "path filepath imagepath imgpath file filename fname imagefile imagefilename imageurl imagesrc url picture image img imagename input"
 
 // readLines calls take for each line of a list, or for each path if the list is a CSV whose header
@@ -18,11 +18,11 @@ func readLines(list io.Reader, isFile func(text string) bool, take func(name str
 	namesImage := func(text string) bool {
 		return strings.Contains(text, "://") || raster.ByExtension(text).Name != "" || isFile(text)
 	}
-	s := sheet.Open(list, namesImage, pathTitles)
+	s := csvlist.Open(list, namesImage, pathTitles)
 	if !s.HasHeader() && isTable(s.Head, isFile) {
 		return fmt.Errorf("no header above the row %.100q names a column of files; give that column the title path", redacted(s.Head[len(s.Head)-1]))
 	}
-	return s.Read(func(row sheet.Row) error {
+	return s.Read(func(row csvlist.Row) error {
 		if s.HasHeader() {
 			return take(row.Cells[0])
 		}
@@ -36,6 +36,6 @@ func isTable(lines []string, isFile func(string) bool) bool {
 		return false
 	}
 	row, above := lines[len(lines)-1], lines[max(0, len(lines)-2)]
-	hasTitles := strings.ContainsAny(above, sheet.Separators) && !strings.ContainsAny(above, "./") && strings.Contains(row, ".")
-	return strings.ContainsAny(row, sheet.Separators) && !isFile(row) && (hasTitles || sheet.HasCell(row, isFile))
+	hasTitles := strings.ContainsAny(above, csvlist.Separators) && !strings.ContainsAny(above, "./") && strings.Contains(row, ".")
+	return strings.ContainsAny(row, csvlist.Separators) && !isFile(row) && (hasTitles || csvlist.HasCell(row, isFile))
 }

@@ -19,7 +19,7 @@ import (
 	"halorun/internal/version"
 )
 
-// Version is part of the keys of results. Raise it with every change of the pixels.
+// Version is part of the keys of results. Raise it with every change of the decoded pixels.
 const Version = "2"
 
 // Protocol is the first argument of halorun-codec. Raise its second number with every change of the

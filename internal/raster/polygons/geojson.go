@@ -82,7 +82,7 @@ func Parse(from io.Reader, size int64) (*Set, error) {
 			p.feature()
 		}
 	}
-	err := cmp.Or(p.scanner.Err(), p.err) // an error of the scanner cuts the text short
+	err := cmp.Or(p.scanner.Err(), p.err) // after an error of the scanner, the parser only sees a text that ends early
 	if err == bufio.ErrTooLong {
 		err = fmt.Errorf("invalid GeoJSON: a value has more than %d MiB", longestToken>>20)
 	}

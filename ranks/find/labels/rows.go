@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"strings"
 
-	"halorun/internal/sheet"
+	"halorun/internal/csvlist"
 )
 
 // row is a line of a table that is neither empty nor a header.
@@ -14,7 +14,7 @@ type row struct {
 	single      bool // the line has one cell only
 }
 
-// Titles by which columns are found in any order, for sheet.Open.
+// Titles by which columns are found in any order, for csvlist.Open.
 const (
 	imageTitles = "picture path file filename image photo name"
 	kindTitles  = "kind label class category"
@@ -22,10 +22,11 @@ const (
 
 // readRows splits a table into rows.
 func readRows(text []byte, indexed func(name string) bool) (rows []row, err error) {
-	table := sheet.Open(bytes.NewReader(text), indexed, imageTitles, kindTitles)
-	err = table.Read(func(from sheet.Row) error {
+	table := csvlist.Open(bytes.NewReader(text), indexed, imageTitles, kindTitles)
+	err = table.Read(func(from csvlist.Row) error {
 		r := row{line: from.Line}
-		if table.HasHeader() && from.Text == "" {
+		// A line that 'halorun label' has appended may have another separator than the header.
+		if table.HasHeader() && (indexed(from.Cells[0]) || from.Cells[1] != "") {
 			r.image, r.kind = from.Cells[0], from.Cells[1]
 		} else {
 			r.split(from.Text, indexed)
@@ -42,8 +43,8 @@ func readRows(text []byte, indexed func(name string) bool) (rows []row, err erro
 // so the separator that gives an indexed image counts.
 func (r *row) split(line string, indexed func(name string) bool) {
 	r.image, r.single = strings.TrimSpace(line), true
-	for _, separator := range sheet.Separators {
-		cells := sheet.Split(line, separator)
+	for _, separator := range csvlist.Separators {
+		cells := csvlist.Split(line, separator)
 		if len(cells) < 2 {
 			continue
 		}

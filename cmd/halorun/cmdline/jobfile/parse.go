@@ -1,6 +1,7 @@
 package jobfile
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -110,6 +111,9 @@ func Parse(name string, text []byte, flags []cmdline.Flag) (*File, error) {
 	text, err := plaintext.Decode(text)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	if before, _, found := bytes.Cut(text, []byte("\u200b")); found { // it would be an unseen part of a name
+		return nil, fmt.Errorf("%s:%d: a zero-width space, as in text from a web page; type this line again", name, 1+bytes.Count(before, []byte("\n")))
 	}
 	root, err := tree(text)
 	if err != nil {

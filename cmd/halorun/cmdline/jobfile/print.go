@@ -63,7 +63,7 @@ func (f *File) Write(w io.Writer) error {
 	if err := errors.Join(e.Encode(root), e.Close()); err != nil {
 		return err
 	}
-	// Parse drops a zero-width space beside a comma or semicolon, unless it is escaped. The escape
+	// Parse refuses a zero-width space, unless it is escaped. The escape
 	// is valid because scalar puts such text in double quotes.
 	_, err := io.WriteString(w, strings.ReplaceAll(text.String(), "\u200b", `\u200B`))
 	return err

@@ -458,6 +458,10 @@ func TestProfilesKeepValuesAsWritten(t *testing.T) {
 	if sections, err := parseSections([]byte(text)); !maps.Equal(sections["profile a b"], want) {
 		t.Error(sections, err)
 	}
+	indented, err := parseSections([]byte("[a]\n  s3 =\n    b = c\n  region = r"))
+	if !maps.Equal(indented["a"], map[string]string{"s3.b": "c", "region": "r"}) {
+		t.Error(indented, err)
+	}
 	if _, err := parseSections([]byte("[hush")); err == nil || strings.Contains(err.Error(), "hush") {
 		t.Errorf("an open section gives %v", err)
 	}

@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 
@@ -84,6 +86,10 @@ func parseSections(text []byte) (map[string]map[string]string, error) {
 	text, err := plaintext.Decode(text)
 	if err != nil {
 		return nil, err
+	}
+	// The library takes any indented line after an empty value for a nested one.
+	if first := regexp.MustCompile(`(?m)^([ \t]*)\w`).FindSubmatch(text); first != nil {
+		text = bytes.ReplaceAll(text, append([]byte("\n"), first[1]...), []byte("\n"))
 	}
 	file, err := ini.LoadSources(ini.LoadOptions{
 		AllowNestedValues: true, IgnoreContinuation: true, IgnoreInlineComment: true,

@@ -1,4 +1,4 @@
-package sheet
+package csvlist
 
 import (
 	"fmt"
@@ -28,14 +28,15 @@ func rowsOf(text string, titles ...string) (string, error) {
 func TestRows(t *testing.T) {
 	titles := strings.Repeat("a title\n", maxTitles)
 	for text, want := range map[string]string{
-		"Kind;File_Name;path\nx;b;a.png":               "2:a.png+x",
-		"Title,,\n,,\nfilename,kind\na.png,x\n\nb.png": "4:a.png+x 6:b.png+",
-		"kind,path\n\"x\ny\",a.png\nz,b.png":           "2:a.png+x\ny 4:b.png+z",
-		titles + "path|kind\na.png|x":                  "34:a.png+x",
-		"a.png,x\npath,kind":                           "1:a.png,x 2:path,kind",
-		"a.png\npath,kind":                             "1:a.png 2:path,kind",
-		"path,size\n\na.png":                           "1:path,size 2: 3:a.png",
-		"":                                             "",
+		"Kind;File_Name;path\nx;b;a.png":                "2:a.png+x",
+		"Title,,\n,,\nfilename,kind\na.png,x\n\nb.png":  "4:a.png+x 5:+ 6:b.png+",
+		"kind,path\n\"x\ny\",a.png\nz,b.png":            "2:a.png+x\ny 4:b.png+z",
+		titles + "path|kind\na.png|x":                   "34:a.png+x",
+		"path,kind\n# the 12\" ones\na.png, 12\" pizza": "2:# the 12\" ones+ 3:a.png+12\" pizza",
+		"a.png,x\npath,kind":                            "1:a.png,x 2:path,kind",
+		"a.png\npath,kind":                              "1:a.png 2:path,kind",
+		"path,size\n\na.png":                            "1:path,size 2: 3:a.png",
+		"":                                              "",
 	} {
 		if got, err := rowsOf(text, "path filename", "kind"); got != want || err != nil {
 			t.Errorf("%q: %q, %v; want %q", text, got, err, want)

@@ -70,13 +70,13 @@ func Hint(names []string) string {
 	return "did you mean " + strings.Join(names, " or ") + "? "
 }
 
-// distance returns the number of letters that are inserted, deleted or replaced between a and b. Two edits
-// that only reorder letters count as one.
+// distance returns the number of letters that are inserted, deleted or replaced between a and b. Edits
+// that only reorder letters count half, since swapping two letters takes two.
 func distance(a, b string) int {
 	edits := smetrics.WagnerFischer(a, b, 1, 1, 1)
 	letters := func(s string) []byte { return slices.Sorted(slices.Values([]byte(s))) }
-	if edits == 2 && slices.Equal(letters(a), letters(b)) {
-		return 1
+	if slices.Equal(letters(a), letters(b)) {
+		return (edits + 1) / 2
 	}
 	return edits
 }

@@ -16,7 +16,8 @@ const pathTitles = "path filepath imagepath imgpath file filename fname imagefil
 // names their column. isFile reports whether a text names a file that exists.
 func readLines(list io.Reader, isFile func(text string) bool, take func(name string) error) error {
 	namesImage := func(text string) bool {
-		return strings.Contains(text, "://") || raster.ByExtension(text).Name != "" || isFile(text)
+		looksLikeOne := strings.Contains(text, "://") || raster.ByExtension(text).Name != ""
+		return looksLikeOne && !strings.ContainsAny(text, csvlist.Separators) || isFile(text)
 	}
 	s := csvlist.Open(list, namesImage, pathTitles)
 	if !s.HasHeader() && isTable(s.Head, isFile) {

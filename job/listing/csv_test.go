@@ -31,6 +31,7 @@ func TestCSVLists(t *testing.T) {
 		"id\tnote\tfilename\n1\t\ta.png\n2\t\tb, c.png\n":                             both,
 		"\"text\", \"image_path\"\n\"two\nlines\", a.png\nx, \"b, c.png\"\n":          both,
 		"image,path,name\n1,a.png,12\" pizza\n2,\"b, c.png\",x\nshort\n3,,\n":         both,
+		"path,mask.png\na.png,1\n\"b, c.png\",2\n":                                    both,
 		"path\na.png\nb, c.png\n":                                                     both,
 		"sep=;\npath;n\na.png;1\nb, c.png;2":                                          both,
 		"Spring catalogue,,\r\n,,\r\nsku,path,n\r\n1,a.png,2\r\n2,\"b, c.png\",3\r\n": both,

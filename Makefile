@@ -45,7 +45,7 @@ TEST = HALORUN_TEST_PROGRAM='$(abspath $(BIN))' $(GO) run ./internal/testutil/te
 QUICK := ./hostfiles ./comm ./cmd/halorun ./cmd/halorun-codec \
 	$(addprefix ./cmd/internal/server/,. display preview store tiles) \
 	$(addprefix ./cmd/tests/,kinds simulation) \
-	$(addprefix ./job/,. listing originals) \
+	$(addprefix ./job/,. listing migrations originals) \
 	$(addprefix ./launcher/,. jobs observe roster sent transport) \
 	$(addprefix ./ranks/,. checkpoint/... folder plan sink) \
 	$(addprefix ./kernels/,. dtype formula stats) \

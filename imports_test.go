@@ -19,7 +19,7 @@ import (
 // A package belongs to the longest
 // folder here that contains it.
 var rooms = []string{
-	"cmd", "cmd/internal/server", "cmd/internal/convert", "bench",
+	"cmd", "cmd/internal/server", "bench",
 	"job", "job/listing", "job/originals", "job/member", "job/history", "job/monitor",
 	"launcher/spmd", "launcher/scheduler", "launcher/signals", "launcher/observe", "launcher",
 	"ranks/find", "ranks/folder", "ranks", "ranks/sink", "ranks/checkpoint", "ranks/group", "ranks/meter", "ranks/plan",

@@ -194,8 +194,9 @@ func (j *jobFigures) attempt(ctx context.Context, in, out, op string) (took Cost
 	settle(j.dir)
 	ctx, cancel := context.WithTimeoutCause(ctx, j.Timeout, fmt.Errorf("a job took longer than --timeout %v", j.Timeout))
 	defer cancel()
-	took, err = Command{Path: j.Halorun, Dir: j.dir, Suspend: j.Suspend,
-		Args: []string{"halorun", "run", "-n", strconv.Itoa(j.Ranks), "--quiet", "--report", report, in, out, op}}.Run(ctx)
+	args := []string{"halorun", "convert", "-n", strconv.Itoa(j.Ranks), "--quiet", "--report", report, in, out, op}
+	args = append(args, map[string][]string{".jpg": {"--quality", "95"}, ".tif": {"--compression", "none"}}[filepath.Ext(out)]...)
+	took, err = Command{Path: j.Halorun, Dir: j.dir, Suspend: j.Suspend, Args: args}.Run(ctx)
 	if err != nil {
 		return took, fmt.Errorf("%s of %s to %s: %w", op, in, out, err)
 	}

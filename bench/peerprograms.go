@@ -32,9 +32,12 @@ func (r *peersRun) programs(ctx context.Context) error {
 	output := func(program string) string { return "out-" + program + "." + j.extension() }
 	// never fails here, since INPUT was found; relative names of kernel files need it
 	here, _ := platform.Abs(".")
-	args := []string{"halorun", "run"}
+	args := []string{"halorun", "convert"}
 	if !r.Decides {
 		args = append(args, "-n", strconv.Itoa(r.Ranks))
+	}
+	if j.format == "tiff" {
+		args = append(args, "--compression", "none") // as the peers write it
 	}
 	args = append(args, "--quiet", "--quality", strconv.Itoa(peerQuality), filepath.Join(r.dir, j.input), filepath.Join(r.dir, output("halorun")))
 	r.peers = []*peer{{Program: "Halorun", Version: r.Version, State: Measured,

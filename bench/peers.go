@@ -107,7 +107,13 @@ type plan struct {
 // Peers runs a job with Halorun and with each installed peer, alternating, and compares times and
 // results. Problems of a peer are in its result; the error is about INPUT, the chain or Halorun.
 func Peers(ctx context.Context, c PeersConfig) (*PeersReport, error) {
-	chain, err := kernels.Parse(c.Ops)
+	ops := slices.Clone(c.Ops)
+	for i, op := range ops {
+		if name, given := kernels.Given(op); name == "resize" && len(given) > 0 && given["filter"] == "" {
+			ops[i] += ",filter=linear" // all peers have it
+		}
+	}
+	chain, err := kernels.Parse(ops)
 	if err != nil {
 		return nil, err
 	}

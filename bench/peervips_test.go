@@ -25,7 +25,7 @@ func jobOf(t *testing.T, shape kernels.Shape, ops ...string) *peerJob {
 
 // libvips' own benchmark is one command, or one for each operation with the program vips.
 func TestVipsPlans(t *testing.T) {
-	j := jobOf(t, kernels.Shape{Width: 1000, Height: 800, Channels: 3}, "crop:x=100,y=50,width=-100,height=-50", "resize:width=90%,height=90%",
+	j := jobOf(t, kernels.Shape{Width: 1000, Height: 800, Channels: 3}, "crop:x=100,y=50,width=-100,height=-50", "resize:width=90%,height=90%,filter=linear",
 		"conv:kernel=-1 -1 -1;-1 16 -1;-1 -1 -1,scale=0.125")
 	steps, err := forVips(j.calls)
 	if err != nil {

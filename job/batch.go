@@ -41,7 +41,8 @@ type batch struct {
 	resultsFolder string
 
 	id         journal.ID
-	record     *jobRecord // nil if checkpoints are off
+	facts      map[string]string // that decide id, besides the operations
+	record     *jobRecord        // nil if checkpoints are off
 	drafts     *drafts
 	temp       string // folder for temporary files, or ""
 	journal    *imageJournal
@@ -72,7 +73,7 @@ func (c *conversion) writesPyramids() bool {
 // findEncoder sets c.encoder if the outputs are videos.
 func (c *conversion) findEncoder(ctx context.Context) error {
 	out, _ := c.names.Name("a.png", 1, 1) // the lister reports an error
-	format, _ := c.recipe.FormatFor(c.recipe.Format, out)
+	format, _ := raster.FormatFor(c.recipe.Format, out)
 	if !(raster.Output{Format: format}).IsVideo() {
 		return nil
 	}
@@ -99,9 +100,9 @@ func (b *batch) identify(settings map[string]string, into string) (*jobs.Job, er
 	recipe.Ops, settings["input"], settings["output"] = b.report.Ops, input, into
 	sums := b.sent.Sums()
 	sums.AddTo(settings)
-	b.id = recipe.Key(settings)
+	b.id, b.facts = recipe.Key(settings), settings
 	return &jobs.Job{
-		ID: b.report.Job, Begun: time.Now(), Version: version.Build(), Ops: b.report.Ops,
+		ID: b.report.Job, Begun: time.Now(), Version: version.Build(), Schema: jobs.Schema, Ops: b.report.Ops,
 		Input: input, Output: b.output, Ledger: b.id[:], Sent: sums,
 	}, nil
 }

@@ -32,7 +32,7 @@ func (o *Request) FolderFormat() string {
 		name = o.Many.Name
 	}
 	r := o.Recipe
-	r.Format, _ = o.FormatFor(o.Format, name)
+	r.Format, _ = raster.FormatFor(o.Format, name)
 	return r.OutputKind().Name
 }
 
@@ -66,7 +66,7 @@ func (o *Request) withFormat() (r recipe.Recipe, err error) {
 		return r, optionErrorf("format", "choose a format, because OUTPUT is stdout")
 	}
 	if one && err == nil {
-		r.Format, err = r.FormatFor(r.Format, resultPath(o))
+		r.Format, err = raster.FormatFor(r.Format, resultPath(o))
 	}
 	if f := raster.Named(r.Format); f.Folder && o.Output == "-" {
 		return r, optionErrorf("format", "%s consists of many files and cannot be written to stdout; name OUTPUT, such as %s",

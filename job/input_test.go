@@ -11,14 +11,12 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"testing/iotest"
 
 	"halorun/internal/raster"
 	"halorun/internal/raster/links"
-	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/internal/testutil/testfacts"
 	"halorun/launcher/jobs"
@@ -128,26 +126,11 @@ func TestFullChecksumOfALargeFile(t *testing.T) {
 
 // The advice for an INPUT of several pages names the options that suit OUTPUT.
 func TestAdviceForSeveralPages(t *testing.T) {
-	for _, c := range []struct {
-		format, layout string // of OUTPUT, and of INPUT
-		keepAll        string
-		options        string
-	}{
-		{"png", "", "", "project=max keep-all"},
-		{"png", "", "true", "project=max"},
-		{"gif", "", "", "project=max keep-all"},
-		{"tiff", "", "", "keep-all"},
-		{"tiff", "", "true", ""},
-		{"tiff", "OME-TIFF", "", "keep-all"},
-		{"dzi", "", "", "keep-all"},
-	} {
+	for format, combines := range map[string]bool{"png": true, "gif": true, "tiff": false, "dzi": false} {
 		s := &inspector{Request: &Request{Input: "in.tif"}}
-		s.KeepAll = c.keepAll
-		err := s.withPageRemedy(s.inputError(&raster.PagesError{Pages: 3, Format: c.layout}), c.format)
-		for _, option := range []string{"project=max", "keep-all"} {
-			if Status(err) != StatusInput || testfacts.States(err, option) != strings.Contains(c.options, option) {
-				t.Errorf("%+v: %v", c, err)
-			}
+		err := s.withPageRemedy(s.inputError(&raster.PagesError{Pages: 3}), format)
+		if Status(err) != StatusInput || testfacts.States(err, "project=max") != combines {
+			t.Errorf("%s: %v", format, err)
 		}
 	}
 }
@@ -282,21 +265,6 @@ func TestStreamWithoutATemporaryFolder(t *testing.T) {
 	t.Setenv("TMPDIR", s.path("none"))
 	if _, err := Open(t.Context(), s.Store, os.DevNull, nil); Status(err) != StatusFailed || !testfacts.States(err, "TMPDIR") {
 		t.Errorf("status %d, %v", Status(err), err)
-	}
-}
-
-func TestNoticeAboutLossyPatchesOfAMask(t *testing.T) {
-	for ops, want := range map[string]bool{"edges": true, "invert": false} {
-		s := newImageSite(t)
-		s.apply(withPatches, withOutput("out"), writing("in.jpg", s.greyJPEG()))
-		s.Input, s.Ops = s.path("in.jpg"), []string{ops}
-		r := newRun(s.withDefaults(), nil)
-		j, err := r.newImageJob(t.Context())
-		s.must(err)
-		j.img.close()
-		if slices.Contains(j.img.Input.Notices, recipe.LossyMask) != want {
-			t.Errorf("%s: %q", ops, r.report.Notices)
-		}
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"path"
 
 	"halorun/internal/machine"
@@ -186,9 +185,6 @@ func (s *inspector) pinFiles(ctx context.Context, img *image) (err error) {
 // logInput logs the notices about the image.
 func (s *inspector) logInput(img *image) {
 	img.Input.Notices.Add(img.Output.NameNotices(storage.Public(s.Output))...)
-	if s.Format == "" && s.OutputKind().IsLoose() && img.Output.HasQuality() && s.MakesMask() {
-		img.Input.Notices.Add(recipe.LossyMask)
-	}
 	s.notices.ofInput(img.Input.Notices)
 	if s.Input != "-" && s.Read.Along == "" {
 		s.notices.ofInput(notice.Plain(sidecars{store: s.Store, read: s.Read}.notices(s.Input)...))
@@ -208,27 +204,19 @@ func (s *inspector) withPageRemedy(err error, format string) error {
 		return err
 	}
 	out, whole := raster.Named(format), s.Read.LastPage == 0
-	var channels notice.Text
-	if !s.KeepsAll() && pages.Format == "" && whole {
-		channels = "; option keep-all reads channels as bands"
-	}
 	switch {
 	case s.OutputKind().PageRemedy != "":
-		err = notice.Errorf("%s; %s%s", pages.Count(), s.OutputKind().PageRemedy, channels)
+		err = notice.Errorf("%s; %s", pages.Count(), s.OutputKind().PageRemedy)
 	case (raster.Output{Format: format}).InChunks() && !out.Writes.Stacks():
-		err = notice.Errorf("%s, but %s holds one%s; choose a page with option page=N, or write OME-Zarr or OME-TIFF", pages.Count(), out.Title, channels)
-	case out.Writes.Pages && pages.Format != "":
-		err = notice.Errorf("%s; keep all planes and channels with option keep-all, or choose one with option page=N", pages.Count())
+		err = notice.Errorf("%s, but %s holds one; choose a page with option page=N, or write OME-Zarr or OME-TIFF", pages.Count(), out.Title)
 	case whole && out.HoldsPages() && !out.Writes.Stacks():
-		err = notice.Errorf("%w, as an animation; option project=max combines them%s", pages, channels)
+		err = notice.Errorf("%w, as an animation; option project=max combines them", pages)
 	case whole && !out.Writes.AnyBands && !s.OnlyTable() && !s.Stats:
 		holder := "folder"
 		if s.Read.Along != "" || s.Input == "-" {
 			holder = "TIFF"
 		}
-		err = notice.Errorf("%w and a %s as OUTPUT; option project=max combines them%s", pages, holder, channels)
-	case channels != "":
-		err = fmt.Errorf("%w%s", pages, channels)
+		err = notice.Errorf("%w and a %s as OUTPUT; option project=max combines them", pages, holder)
 	default:
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 
 	"halorun/internal/platform"
 	"halorun/internal/version"
+	"halorun/job/migrations"
 	"halorun/ranks/checkpoint/journal"
 	"halorun/ranks/folder"
 )
@@ -20,6 +21,7 @@ const journalName = "pictures.seg"
 type imageJournal struct {
 	id        journal.ID
 	attempt   string
+	defaults  string // as in folder.Earlier
 	file      *os.File
 	mirrored  *mirrored // nil unless the journal is in a store
 	earlier   *folder.Earlier
@@ -31,8 +33,14 @@ type imageJournal struct {
 func (b *batch) openJournal(ctx context.Context) (err error) {
 	j := &imageJournal{id: b.id, attempt: NewID()}
 	b.journal = j
+	if b.record != nil && !b.features {
+		j.defaults = migrations.DefaultsOf(b.record.job.Former)
+	}
 	if b.Many.Update {
-		return b.placeOf(b.into).openUpdateJournal(ctx, b)
+		if err := b.placeOf(b.into).openUpdateJournal(ctx, b); err != nil || j.earlier.Len() > 0 {
+			return err
+		}
+		return copyFormerJournal(ctx, b)
 	}
 	if b.record.isSaved() {
 		err = b.record.holder.openJournal(ctx, j)
@@ -70,7 +78,9 @@ func journalFileError(err error) error {
 
 // read sets j.earlier.
 func (j *imageJournal) read() (err error) {
-	j.earlier, err = folder.ReadEarlier(j.file, j.id, platform.Boot(), version.Exact())
+	if j.earlier, err = folder.ReadEarlier(j.file, j.id, platform.Boot(), version.Exact()); err == nil {
+		j.earlier.Defaults = j.defaults
+	}
 	return err
 }
 

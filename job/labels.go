@@ -31,7 +31,7 @@ func (o *Request) labelsPlace() (image, group, name string) {
 // FindParent returns the OME-Zarr among whose labels OUTPUT lies, or nil, and the Format that follows from that.
 func (o *Request) FindParent(ctx context.Context) (parent *metadata.Parent, format string) {
 	image, _, name := o.labelsPlace()
-	named, _ := o.FormatFor(o.Format, name)
+	named, _ := raster.FormatFor(o.Format, name)
 	if image == "" || (named != "" && !strings.HasPrefix(named, "ome-zarr")) {
 		return nil, o.Format
 	}

@@ -14,6 +14,7 @@ import (
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/job/listing"
+	"halorun/job/migrations"
 	"halorun/launcher/observe/messages"
 	"halorun/ranks/folder"
 	"halorun/ranks/sink"
@@ -155,7 +156,7 @@ func (l *listPass) isCurrent(ctx context.Context, e *folder.Entry, r *folder.Rec
 	if r.Chain != "" && r.Chain != folder.ChainSum(l.recipe.Ops) {
 		return false
 	}
-	format, _ := l.recipe.FormatFor(l.recipe.Format, r.Out) // the name is valid, since the file was written
+	format, _ := raster.FormatFor(l.recipe.Format, r.Out) // the name is valid, since the file was written
 	corrections, inspected := r.Revisions.Corrections(), false
 	if r.Build != folder.Build() {
 		more, err := folder.Corrections(ctx, l.recipe, e) // an unreadable image keeps its result
@@ -166,6 +167,14 @@ func (l *listPass) isCurrent(ctx context.Context, e *folder.Entry, r *folder.Rec
 		read = e.Format(ctx, l.Read)
 	}
 	changed := recipe.RevisionsOf(read, l.Read, l.chain, format).With(corrections).Changed(r.Revisions)
+	if !l.Read.Salvage && slices.ContainsFunc(r.Notices, raster.TellsOfLostPixels) {
+		changed = append(changed, "damaged files")
+	}
+	if r.Build != folder.Build() && cmp.Or(r.Defaults, folder.OfConvert) != folder.OfConvert {
+		if in, err := folder.Header(ctx, l.recipe, e); err == nil && migrations.Differs(r.Defaults, l.recipe, format, in) {
+			changed = append(changed, migrations.Lost)
+		}
+	}
 	if len(changed) > 0 {
 		l.outdated++
 		l.changed = slices.Compact(slices.Sorted(slices.Values(append(l.changed, changed...))))
@@ -214,9 +223,8 @@ func (l *listPass) pages(ctx context.Context, e *folder.Entry) (int, error) {
 
 // pageReading returns the options by which pages are counted.
 func (l *listPass) pageReading(e *folder.Entry) raster.Options {
-	page, read := l.Recipe, l.Read
-	page.Read.Page = 1
-	read.Policy.LeastBands = page.Reading().Policy.LeastBands
+	read := l.Read
+	read.Policy.JoinsChannels = !l.ChannelPages
 	if e.With != nil {
 		read.With, read.OpenPartner = e.With.Options(), e.With.From(e.Store, nil)
 	}

@@ -57,7 +57,7 @@ func TestStacksOfFolder(t *testing.T) {
 	var rows []map[string]string
 	outputs := make(map[string]string)
 	for _, name := range []string{"c0.ome.tif", "deep.zarr", "plane.pgm"} {
-		own, _, err := a.count("in/"+name, "own.npy", "own.csv", func(o *job.Request) { o.Many, o.InProcess = nil, true })
+		own, _, err := a.count("in/"+name, "own.npy", "own.csv", func(o *job.Request) { o.Many, o.InProcess, o.Read.Bands = nil, true, []int{1} })
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -77,9 +77,9 @@ func TestStacksOfFolder(t *testing.T) {
 		{"in", "out", "t.csv", filepath.Join(a.dir, "out"), 10_000},
 		{a.Address("in"), a.Address("out"), a.Address("t.csv"), a.Address("out"), stackSide * stackSide},
 	} {
-		table, _, err := a.count(way.in, way.out, way.table, func(o *job.Request) { o.Split = way.split })
+		table, _, err := a.count(way.in, way.out, way.table, func(o *job.Request) { o.Split, o.Read.Bands = way.split, []int{1} })
 		header, _, _ := strings.Cut(string(table), "\n")
-		if err != nil || !reflect.DeepEqual(cellsOf(t, table), rows) || !strings.HasPrefix(header, "picture,page,label,") || !strings.HasSuffix(header, ",max_1,t,c,z") {
+		if err != nil || !reflect.DeepEqual(cellsOf(t, table), rows) || !strings.HasPrefix(header, "picture,page,label,") || !strings.HasSuffix(header, ",max_1,t,z") {
 			t.Errorf("%s: %v: %.300s", way.out, err, table)
 		}
 		if got := a.files(way.found); !maps.Equal(got, outputs) {

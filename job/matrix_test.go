@@ -111,8 +111,5 @@ func matrixJob(t *testing.T, dir string, fields []string) job.Request {
 			}
 		}
 	}
-	if strings.Contains(fields[1], "keep-alpha=false") {
-		o.DropAlpha(o.Output)
-	}
 	return o
 }

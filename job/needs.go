@@ -24,7 +24,7 @@ import (
 
 // WritesVideo reports whether the format or the name of the results is that of a video.
 func WritesVideo(o *Request, pattern string) bool {
-	format, _ := o.FormatFor(o.Format, cmp.Or(pattern, o.Output))
+	format, _ := raster.FormatFor(o.Format, cmp.Or(pattern, o.Output))
 	return raster.Output{Format: format}.IsVideo()
 }
 

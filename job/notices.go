@@ -4,15 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"path"
 	"slices"
 	"strconv"
-	"strings"
 
 	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster"
-	"halorun/internal/recipe"
 	"halorun/launcher/observe/messages"
 	"halorun/ranks/folder"
 )
@@ -25,7 +22,7 @@ type noticeLog struct {
 
 // ofInput logs notices about the one image of a job.
 func (o noticeLog) ofInput(l notice.List) {
-	for _, n := range l.Merged() {
+	for _, n := range l {
 		o.log(o.Input, n)
 	}
 }
@@ -34,13 +31,8 @@ func (o noticeLog) ofInput(l notice.List) {
 func (o noticeLog) log(subject string, n notice.Notice) {
 	if n.Remedy == metadata.AllFrames {
 		n.Remedy.Words = o.framesRemedy(n)
-	} else if n.Remedy == recipe.LossyMask.Remedy && o.Many != nil {
-		n.Remedy.Option = "output-name=" + patternAs(o.Many.Name, "png", o.Many.Pages)
 	}
 	line := messages.OneLine(subject + ": " + o.Words(n.Words()))
-	if n.Keeping.Option != "" {
-		line += o.AlsoKeeps
-	}
 	o.report.Notices = append(o.report.Notices, line)
 	if n.InvitesRepeat() {
 		line += o.ToRepeat
@@ -54,34 +46,13 @@ func (o noticeLog) log(subject string, n notice.Notice) {
 
 // framesRemedy fits metadata.AllFrames to OUTPUT.
 func (o noticeLog) framesRemedy(n notice.Notice) notice.Text {
-	name := o.Output
-	if o.Many != nil {
-		name = o.Many.Name
-	}
-	format, _ := o.FormatFor(o.Format, name) // "" if each animation keeps its own
-	holdsAll := format == "" || raster.Named(format).HoldsPages()
-
-	switch {
+	switch format, _ := raster.FormatFor(o.Format, o.Output); {
 	case n.Kind != notice.Frames || o.Read.Along != "": // partners and the files of a stack always give one frame
 		return ""
-	case o.OnlyTable() || o.Cuts():
-	case o.Many == nil && !holdsAll:
-		return "to keep all of them, write a GIF or WebP with {}"
-	case !holdsAll:
-		return notice.Textf("{} option output-name=%s writes a file for each frame", patternAs(name, raster.Named(format).Extension(), true))
-	case name == "":
-		return "{} option output-name='{stem}.{ext}' keeps each animation as one file"
+	case o.OnlyTable() || o.Cuts() || raster.Named(format).HoldsPages():
+		return n.Remedy.Words
 	}
-	return n.Remedy.Words
-}
-
-// patternAs returns the user's output name with another extension, in quotes.
-func patternAs(pattern, extension string, eachPage bool) string {
-	stem := cmp.Or(strings.TrimSuffix(pattern, path.Ext(pattern)), "{stem}")
-	if eachPage && !strings.Contains(stem, "{page") {
-		stem += "-{page}"
-	}
-	return "'" + stem + "." + extension + "'"
+	return "a GIF or WebP as OUTPUT gets all of them, and so does a folder with {}"
 }
 
 // notices collects the notices about images. Those of one form are shown once, with the number of images.

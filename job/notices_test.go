@@ -8,7 +8,6 @@ import (
 	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster"
-	"halorun/internal/recipe"
 	"halorun/internal/testutil/testfacts"
 	"halorun/ranks/folder"
 )
@@ -51,16 +50,11 @@ func TestAdviceOnFrames(t *testing.T) {
 		notice.Notice
 		facts, absent string
 	}{
-		"an animation":    {Request{Output: "a.gif"}, frames, "page=all", "WebP"},
-		"a photo":         {Request{Output: "a.jpg"}, frames, "page=all GIF", "output-name"},
-		"a table":         {table, frames, "page=all", "GIF"},
-		"a stack":         {stack, frames, "", "page=all"},
-		"a partner":       {Request{Output: "a.gif"}, notice.Notice{Fact: "3 frames", Remedy: metadata.AllFrames}, "", "page=all"},
-		"many":            {Request{Many: new(Many)}, frames, "page=all '{stem}.{ext}'", "GIF"},
-		"many animations": {Request{Many: &Many{Name: "{n}.gif"}}, frames, "page=all", "output-name"},
-		"many photos":     {Request{Many: &Many{Name: "{n}.jpg"}}, frames, "page=all '{n}-{page}.jpg'", "GIF"},
-		"numbered photos": {Request{Many: &Many{Name: "{page}.jpg"}}, frames, "'{page}.jpg'", "GIF"},
-		"many masks":      {Request{Many: &Many{Name: "{n}.jpg"}}, recipe.LossyMask, "'{n}.png'", "{page}"},
+		"an animation": {Request{Output: "a.gif"}, frames, "page=all", "WebP"},
+		"a photo":      {Request{Output: "a.jpg"}, frames, "page=all GIF", "output-name"},
+		"a table":      {table, frames, "page=all", "GIF"},
+		"a stack":      {stack, frames, "", "page=all"},
+		"a partner":    {Request{Output: "a.gif"}, notice.Notice{Fact: "3 frames", Remedy: metadata.AllFrames}, "", "page=all"},
 	} {
 		report := new(Report)
 		noticeLog{c.withDefaults(), report}.log("in.gif", c.Notice)

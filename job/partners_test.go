@@ -173,13 +173,14 @@ func TestResumeWithPartners(t *testing.T) {
 	chunk := a.addGrey("q.pgm", 200, 3)
 	a.addZarr("q.zarr", 200, chunk)
 	in, p, q := a.path("in.pgm"), a.path("p.pgm"), a.Address("q.zarr")
-	want, _, _ := a.one(in, p, q, nil)
+	want, _, _ := a.one(in, p, q, func(o *job.Request) { o.Compression = "none" })
 	if _, report, err := a.one(in, p, q, func(o *job.Request) {
+		o.Compression = "none"
 		o.TileRows, o.Inject = 8, []member.Injection{{What: "kill", Rank: member.AnyRank, At: "gather", Stage: member.AnyStage, Tile: 20}}
 	}); !report.Resumable {
 		t.Fatal(err)
 	}
-	resume := func(o *job.Request) { o.TileRows, o.Checkpoint.Resume = 8, true }
+	resume := func(o *job.Request) { o.TileRows, o.Checkpoint.Resume, o.Compression = 8, true, "none" }
 	if _, _, err := a.one(in, q, p, resume); !errors.As(err, new(*job.Changed)) {
 		t.Errorf("swapped partners: %v", err)
 	}

@@ -16,6 +16,7 @@ import (
 	"halorun/internal/recipe"
 	"halorun/internal/storage/remote/remotetest"
 	"halorun/job"
+	"halorun/job/migrations"
 	"halorun/launcher"
 	"halorun/ranks/checkpoint"
 )
@@ -113,6 +114,7 @@ func (a *album) checksum(p pinned, folder string, asStream bool, size int) (stri
 		if p.table != "" {
 			o.Ops, o.Table = []string{"gray", "threshold", "components"}, folder+"/objects."+p.table
 		}
+		migrations.Apply(a.t.Context(), &o.Recipe, nil, p.format, nil) // the pins are older than today's defaults
 		for setting := range strings.FieldsSeq(p.settings) {
 			key, value, _ := strings.Cut(setting, "=")
 			if err := recipe.SettingNamed(key).Parse(&o.Recipe, value); err != nil {

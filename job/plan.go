@@ -98,10 +98,13 @@ func (j *imageJob) plan(context.Context) (_ *Plan, err error) {
 // planImages lists the images to be done and the names of their outputs. With Many.Update, identify must come first.
 func (b *batch) planImages(ctx context.Context, s selector) (_ *Plan, err error) {
 	journal := &imageJournal{id: b.id}
-	defer journal.close()
+	defer func() { journal.close() }()
 	if b.Many.Update {
 		if err := b.readUpdateJournal(ctx, journal); err != nil {
 			return nil, err
+		}
+		if journal.earlier.Len() == 0 {
+			journal = cmp.Or(formerJournal(ctx, b), journal)
 		}
 	}
 	p := &ManyPlan{Ops: b.report.Ops, Size: len(b.Launch.Placement), Outputs: []PlannedImage{}}

@@ -38,7 +38,7 @@ func TestPlanesOfAFailedStack(t *testing.T) {
 	s.write("in.zarr/.zarray", `{"zarr_format":2,"shape":[4,2,2],"chunks":[1,2,2],
 		"dtype":"|u1","compressor":null,"fill_value":0,"order":"C"}`)
 	s.write("in.zarr/.zattrs", `{"_ARRAY_DIMENSIONS":["z","y","x"]}`)
-	s.Input, s.Output, s.ImagesLog, s.KeepAll = s.path("in.zarr"), s.path("out.tif"), s.path("log.jsonl"), "true"
+	s.Input, s.Output, s.ImagesLog = s.path("in.zarr"), s.path("out.tif"), s.path("log.jsonl")
 	report, _ := s.attempt(func(_ context.Context, j *imageJob) error {
 		j.report.processes = []process{{Result: ranks.Result{Resumed: rowset.Set{rowset.One(0)}, Finished: rowset.Set{{Lo: 0, Hi: 2}}}}}
 		return &roster.RankFailed{Status: StatusFailed, UserCode: true, Message: "page 3: python failed"}

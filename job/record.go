@@ -344,8 +344,8 @@ func (rec *jobRecord) begin(remove []string) {
 	rec.mu.Unlock()
 	rec.do(func() bool {
 		rec.job.Remove = remove
-		keepsAllWork := rec.Checkpoint.Mode != checkpoint.Auto || rec.Many != nil || rec.runsCode || rec.eager
-		if keepsAllWork || rec.isSaved() || slices.ContainsFunc(remove, storage.IsAddress) {
+		recordsWork := rec.Checkpoint.Mode != checkpoint.Auto || rec.Many != nil || rec.runsCode || rec.eager
+		if recordsWork || rec.isSaved() || slices.ContainsFunc(remove, storage.IsAddress) {
 			rec.save()
 		}
 		return true

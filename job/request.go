@@ -21,6 +21,7 @@ import (
 	"halorun/internal/table"
 	"halorun/job/listing"
 	"halorun/job/member"
+	"halorun/job/migrations"
 	"halorun/job/originals"
 	"halorun/kernels"
 	"halorun/launcher"
@@ -108,10 +109,9 @@ type Request struct {
 	OutputDir string         // gets one file for each rank, with the lines that it prints
 	TagOutput bool           // put the rank and the host before each line
 	Hooks
+	former migrations.Former
 	// Wording spells options for the user. nil is notice.Neutral.
 	Wording notice.Wording
-	// AlsoKeeps ends the notices that advise option keep-all.
-	AlsoKeeps string
 	// ToRepeat ends the logged notices that invite another run, if the same command would not replace OUTPUT.
 	ToRepeat string
 
@@ -268,6 +268,7 @@ func (o *Request) pattern(r recipe.Recipe) (*listing.Pattern, error) {
 	}
 	p.Tiling, p.ByReader, p.Loose = r.Tiling, r.Read.Reader != nil, r.OutputKind().IsLoose()
 	p.Tiling.Pyramid = r.Pyramid || r.Read.Reader != nil // so results are TIFFs, which hold whatever a reader gives
+	p.Masks = r.MakesMask()
 	p.InZarr = (r.Cuts() || r.CutsPolygons()) && strings.Contains(storage.Public(o.Input), ".zarr/")
 	return p, nil
 }

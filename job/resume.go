@@ -130,7 +130,7 @@ func (r *run) initRecord(ctx context.Context, rec *jobRecord) error {
 func (r *run) describe(ctx context.Context, img *image) (*jobs.Job, error) {
 	input := img.job.InputID
 	j := &jobs.Job{
-		ID: r.report.Job, Begun: time.Now(), Version: version.Build(), Ops: img.Ops,
+		ID: r.report.Job, Begun: time.Now(), Version: version.Build(), Schema: jobs.Schema, Ops: img.Ops,
 		Size: input.Size, ModTime: time.Unix(0, input.ModTime), Sample: input.Sample, Rows: img.Rows(),
 		Revisions: img.Revisions(), Sent: r.sent.Sums(), Sections: img.Output.Section > 0, SectionWidth: img.job.Section,
 	}
@@ -233,7 +233,7 @@ func (rec *jobRecord) upgrade(ctx context.Context, old *jobs.Job) {
 	}
 	migrations.Present{
 		Job: rec.job, Settings: rec.Settings(), SettingsOf: rec.Checkpoint.Settings, Read: rec.Read, Store: rec.Store,
-		Many: rec.Many != nil, Input: rec.input, Partners: rec.partners,
+		Former: rec.former, Many: rec.Many != nil, Input: rec.input, Partners: rec.partners,
 	}.Upgrade(ctx, old)
 }
 
@@ -287,7 +287,7 @@ func (rec *jobRecord) earlierJob(ctx context.Context) (*jobs.Job, error) {
 			return nil, optionErrorf("", "job %s was started with a different INPUT, OUTPUT or operations", old.ID)
 		}
 		if change := rec.job.Sent.Since(old.Sent); change != "" {
-			return nil, optionErrorf("", "%s since job %s was started; undo that, or start again with its 'halorun run' command", change, old.ID)
+			return nil, optionErrorf("", "%s since job %s was started; undo that, or start again with its own command", change, old.ID)
 		}
 		return old, nil
 	}

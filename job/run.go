@@ -91,6 +91,7 @@ func (r *run) inspect(ctx context.Context) (_ prepared, err error) {
 	if lock := r.sent.Sums().Lock; lock != nil {
 		r.report.Packages = lock.Versions
 	}
+	takeFormerDefaults(ctx, r)
 	switch {
 	case r.Many == nil:
 		return r.newImageJob(ctx)

@@ -15,20 +15,23 @@ import (
 	"halorun/job/listing"
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe/messages"
+	"halorun/ranks/checkpoint/journal"
 	"halorun/ranks/sink"
 )
 
 // updateJournalPath returns the path of the journal of all jobs with Many.Update that have the same INPUT,
 // operations and settings. It is in OUTPUT, or beside a table, so that it is found by every user, from every
 // host, and without a home folder.
-func (b *batch) updateJournalPath() string {
-	return storage.Join(b.resultsFolder, listing.UpdatesName+hex.EncodeToString(b.id[:8]))
+func (b *batch) updateJournalPath() string { return journalPathOf(b.resultsFolder, b.id) }
+
+func journalPathOf(folder string, id journal.ID) string {
+	return storage.Join(folder, listing.UpdatesName+hex.EncodeToString(id[:8]))
 }
 
 // readUpdateJournal reads what earlier jobs with Many.Update have recorded, without changing
 // anything.
 func (b *batch) readUpdateJournal(ctx context.Context, j *imageJournal) error {
-	file, err := b.placeOf(b.into).fetchUpdateJournal(ctx, b.updateJournalPath())
+	file, err := b.placeOf(b.into).fetchUpdateJournal(ctx, journalPathOf(b.resultsFolder, j.id))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil // this would be the first job
 	} else if err != nil {

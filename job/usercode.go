@@ -64,8 +64,8 @@ func (j *imageJob) followTrial(results []recipe.Kind) {
 		return // the ranks report it
 	}
 
-	told := func(n notice.Notice) bool { return slices.Contains(img.Input.Notices.Merged(), n) }
-	j.notices.ofInput(slices.DeleteFunc(tried.Input.Notices.Merged(), told))
+	told := func(n notice.Notice) bool { return slices.Contains(img.Input.Notices, n) }
+	j.notices.ofInput(slices.DeleteFunc(slices.Clone(tried.Input.Notices), told))
 	j.tried.Store(tried)
 	j.record.setRows(int(tried.Rows()))
 

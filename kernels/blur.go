@@ -15,15 +15,16 @@ var _ = register(Definition{
 	Name: "blur", Order: 4, Label: "Blur", Group: groupFilters, Aliases: []string{"bl"}, Border: BorderReflect101, keeps: keepsUnits,
 	Summary: "Gaussian blur",
 	Doc:     "Gaussian blur, size × size (GaussianBlur)",
-	advised: "blur:size=0,sigma=2",
+	advised: "blur:sigma=2",
 	Params: []Param{
-		{Name: "size", Label: "Size", Kind: KindInt, Default: 31, Max: maxGaussian, Odd: true, Usual: Range{1, 101}, Step: 2, Length: true, Doc: "width and height of the kernel; 0 derives it from sigma"},
+		{Name: "size", Label: "Size", Kind: KindInt, Default: 31, Max: maxGaussian, Odd: true, Usual: Range{1, 101}, Step: 2, Length: true, Doc: "width and height of the kernel; 0, the default with sigma, derives it from that"},
 		{Name: "sigma", Label: "Strength", Kind: KindFloat, Max: 1e4, Usual: Range{0, 30}, Step: 0.5, Length: true, Doc: "standard deviation in pixels; 0 derives it from the size"},
 		{Name: "size-z", Label: "Planes", Kind: KindInt, Default: 1, Max: maxGaussian, Odd: true, Usual: Range{1, 31}, Step: 2, optional: true, Doc: "planes of the kernel along z; 0, the default with sigma-z, derives it from that"},
 		{Name: "sigma-z", Label: "Strength along z", Kind: KindFloat, Max: 1e4, Usual: Range{0, 10}, Step: 0.5, optional: true, Doc: "standard deviation in planes; 0 means sigma, or derives it from size-z if that is 0, too"},
 	},
 	alongZ: hasSizeZ,
 	defaults: func(a Args) {
+		sizeFromSigma(a)
 		switch {
 		case a.Float("sigma-z") > 0 && a["size-z"].omitted:
 			a["size-z"] = value{}
@@ -52,6 +53,13 @@ var _ = register(Definition{
 		return []Op{op}, err
 	},
 })
+
+// sizeFromSigma fits a window that the user has not chosen to a sigma that the user has.
+func sizeFromSigma(a Args) {
+	if a.Float("sigma") > 0 && a["size"].omitted {
+		a["size"] = value{}
+	}
+}
 
 // gaussianAlongZ returns the arguments whose size and sigma are those along z. OpenCV's second sigma also defaults to the
 // first.

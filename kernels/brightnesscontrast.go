@@ -1,9 +1,6 @@
 package kernels
 
 import (
-	"math"
-
-	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 	"halorun/kernels/internal/vec"
 )
@@ -12,15 +9,21 @@ var _ = register(Definition{
 	Name: "brightness-contrast", Order: 7, Label: "Brightness and contrast", Group: groupLight, Aliases: []string{"bc"},
 	Border: BorderNone, keeps: keepsBands,
 	Summary: "multiply the samples and add an offset",
-	Doc:     "|alpha·v + beta|, rounded half to even and saturated (convertScaleAbs)",
-	advised: "brightness-contrast:beta=-10,negative=clip",
+	Doc:     "alpha·v + beta, rounded half to even and saturated (with negative=abs, convertScaleAbs)",
 	Params: []Param{
-		{Name: "alpha", Label: "Contrast", Kind: KindFloat, Default: 1.5, Min: -1e6, Max: 1e6, Usual: Range{0, 3}, Step: 0.05, surprises: true, Doc: "factor (contrast)"},
-		{Name: "beta", Label: "Brightness", Kind: KindFloat, level: spanLevel, Default: 40, Min: -1e6, Max: 1e6, Usual: Range{-100, 100}, Step: 1, Doc: "offset after multiplication (brightness)"},
-		{Name: "negative", Label: "Below black", Kind: KindChoice, Text: "abs", Choices: []string{"abs", "clip"}, optional: true, surprises: true,
+		{Name: "alpha", Label: "Contrast", Kind: KindFloat, Default: 1.5, Min: -1e6, Max: 1e6, Usual: Range{0, 3}, Step: 0.05, Doc: "factor (contrast); 1 if only other parameters are given"},
+		{Name: "beta", Label: "Brightness", Kind: KindFloat, level: spanLevel, Default: 40, Min: -1e6, Max: 1e6, Usual: Range{-100, 100}, Step: 1, Doc: "offset after multiplication (brightness); 0 if only other parameters are given"},
+		{Name: "negative", Label: "Below black", Kind: KindChoice, Text: "clip", Choices: []string{"abs", "clip"},
 			Doc: "a negative result becomes its absolute value, or 0"},
 	},
-	notice: brighterResults,
+	bareDiffers: true,
+	defaults: func(a Args) {
+		for name, neutral := range map[string]float64{"alpha": 1, "beta": 0} {
+			if a[name].omitted {
+				a[name] = value{number: neutral}
+			}
+		}
+	},
 	Build: func(a Args, _ int) ([]Op, error) {
 		if a.Text("negative") == "clip" {
 			return []Op{line{gain: float32(a.Float("alpha")), offset: float32(a.Float("beta")), most: vec.Infinity32}.on(a.Type())}, nil
@@ -28,31 +31,6 @@ var _ = register(Definition{
 		return []Op{brightnessContrast(a.Type(), a.Float("alpha"), a.Float("beta"))}, nil
 	},
 })
-
-// brighterResults returns the notice for defaults that make an image brighter although the user wants it darker.
-func brighterResults(a Args, _ operand) surprise {
-	if a["alpha"].omitted && a.Float("beta") < 0 {
-		return surprise{Notice: notice.Of("brightness-contrast: alpha is 1.5 by default, so parts of the image became brighter; alpha=1,negative=clip only darkens")}
-	}
-	if !a["negative"].omitted {
-		return surprise{}
-	}
-	gain, offset := float64(float32(a.Float("alpha"))), float64(float32(a.Float("beta")))
-	if !a.Type().IsFloat() {
-		offset += 0.5 // results from -0.5 on are rounded to 0
-	}
-	harmless := limits{least: math.Inf(-1), most: math.Inf(1)}
-	switch {
-	case gain > 0:
-		harmless.least = -offset / gain
-	case gain < 0:
-		harmless.most = -offset / gain
-	case offset < 0:
-		harmless.least = math.Inf(1)
-	}
-	return surprise{samples: &harmless,
-		Notice: notice.Of("brightness-contrast: results below 0 became positive, so the darkest parts turned brighter; negative=clip makes them black")}
-}
 
 func brightnessContrast(t dtype.Type, alpha, beta float64) pointwise {
 	l := line{gain: float32(alpha), offset: float32(beta), absolute: true, most: vec.Infinity32}

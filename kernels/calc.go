@@ -113,12 +113,6 @@ func awaitsOperand(arg string) bool {
 	return named(arg) == registry["calc"] && formula.NeedsOperand(arg)
 }
 
-// NeedsOf returns the bands of its input that the chain uses, from 1, or nil for all. It takes the
-// names of the input's bands and of its partners.
-func (c Chain) NeedsOf(names []string, partners ...string) []int {
-	return c.Uses(partners...).Among(names)
-}
-
 // Uses returns the bands that a leading formula has. It is nil if the chain begins otherwise, or if the formula has
 // neither bands nor names.
 func (c Chain) Uses(partners ...string) *formula.Uses {
@@ -137,7 +131,7 @@ func (c Chain) Uses(partners ...string) *formula.Uses {
 // NamesBands reports whether a formula of the chain has the name of a band. Any name counts, except those of the given
 // partners. So does b[*].
 func (c Chain) NamesBands(partners ...string) bool {
-	return c.hasFormula(func(f *formula.Formula) bool { return len(f.Names(partners...)) > 0 || f.HasEveryBand() })
+	return c.ReadsByName(partners...) || c.hasFormula((*formula.Formula).HasEveryBand)
 }
 
 // ReadsByName reports whether a formula of the chain finds a band by its name. Unlike for
@@ -190,7 +184,7 @@ func (c Call) Calculated() []int {
 	return nil
 }
 
-// OnNeeded returns the chain for an input that has only the bands of NeedsOf, which must not be nil. A chain
+// OnNeeded returns the chain for an input that has only the bands that it Uses, which must not be nil. A chain
 // that names bands must be adapted first.
 func (c Chain) OnNeeded() Chain {
 	first := c[0].with("expr", value{text: c[0].formula().Renumbered()})

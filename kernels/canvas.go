@@ -26,7 +26,6 @@ type Canvas struct {
 	LikeLabels   bool     // they look as if they did
 	Lossy        bool     // the samples were stored as a JPEG or a medical scan, so they are not classes
 	Names        []string // of the bands, for calc; may be nil
-	KeepsAll     bool     // any NaN that calc makes is missing, and labels keep their type in medians and morphology
 	NoMissing    bool     // a NaN that calc makes is missing only if its formula names missing samples
 	Mask         maskFacts
 	Holes        Holes    // for python and exec
@@ -46,7 +45,7 @@ type Canvas struct {
 func (c Canvas) Key() string {
 	return fmt.Sprintf("%v %q", []any{
 		c.Colours, c.KeepsGrey, c.Background, c.In.Key(), c.Out.Key(), c.Pixel, c.Measurements, c.Labels, c.Lossy,
-		c.KeepsAll, c.NoMissing, c.Mask, c.Holes, c.With, c.World,
+		c.NoMissing, c.Mask, c.Holes, c.With, c.World,
 	}, c.Names)
 }
 

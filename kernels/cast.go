@@ -67,7 +67,7 @@ func lostInCast(a Args, in operand) (n surprise) {
 	}
 	if numbers && in.Nodata == "" {
 		n.next = &surprise{samples: &limits{nan: true},
-			Notice: notice.Of("cast: NaN became a valid 0; to keep it missing, add option keep-all if calc makes it, or option nodata=nan if INPUT has it")}
+			Notice: notice.Of("cast: NaN became a valid 0; to keep it missing, add option nodata=nan")}
 	}
 	return n
 }

@@ -29,7 +29,7 @@ type Definition struct {
 	Short string `json:"-"`
 	// withoutFile is another example if Example names a file.
 	withoutFile string
-	// advised replaces the defaults in Usage, if they are too long or suit only halorun run.
+	// advised replaces the defaults in Usage, if they are too long or make a poor example.
 	advised string
 	Border  Border `json:"border"` // as text
 	Global  bool   `json:"global"` // the result at a pixel may depend on the whole image
@@ -80,6 +80,8 @@ type Definition struct {
 	eachBand bool
 	// quotes says that text in double quotes is one word, as it is if RunsCode is set.
 	quotes bool
+	// bareDiffers says that the declared defaults hold only for a call without parameters.
+	bareDiffers bool
 	// defaults sets the omitted parameters whose defaults depend on other ones. It may be nil.
 	defaults func(a Args)
 	// resolve returns the call in pixels, if it may have units of the world. Otherwise it is nil.
@@ -192,13 +194,12 @@ type Param struct {
 	// says what is wrong with the text.
 	Normalise func(text string) (string, error) `json:"-"`
 	// forBytes is set if the meaning of a KindText depends on the samples. It returns its form for 8 bits.
-	forBytes  func(text string) string
-	level     level      // if set, Default, Min and Max are those for 8 bits
-	unit      string     // may follow a number, such as px
-	ofSide    bool       // it may be a percentage of the image's width or height
-	optional  bool       // the normalised form leaves it out if it has its default
-	surprises bool       // its default gets a notice if it is omitted; see Chain.Meant
-	file      *paramFile // allows @FILE instead of the text of a KindText; may be nil
+	forBytes func(text string) string
+	level    level      // if set, Default, Min and Max are those for 8 bits
+	unit     string     // may follow a number, such as px
+	ofSide   bool       // it may be a percentage of the image's width or height
+	optional bool       // the normalised form leaves it out if it has its default
+	file     *paramFile // allows @FILE instead of the text of a KindText; may be nil
 }
 
 // pixelsParam returns a parameter for a length or a position in whole pixels. usual is the most that people try.

@@ -6,6 +6,7 @@ import (
 	"image/png"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -13,6 +14,17 @@ import (
 )
 
 const goldenDir = "../testdata/golden"
+
+// asOpenCV states what convertScaleAbs does with negative results.
+func asOpenCV(ops []string) []string {
+	ops = slices.Clone(ops)
+	for i, op := range ops {
+		if strings.HasPrefix(op, "brightness-contrast:") && !strings.Contains(op, "negative=") {
+			ops[i] += ",negative=abs"
+		}
+	}
+	return ops
+}
 
 // TestGolden compares results with those of OpenCV 4.6 for the same images, pixel for pixel. With
 // -short it checks a sample that contains every image and every chain.
@@ -41,7 +53,7 @@ func TestGolden(t *testing.T) {
 		t.Run(c.Input+"/"+strings.Join(c.Ops, " "), func(t *testing.T) {
 			in, shape := readPNG(t, filepath.Join(goldenDir, "inputs", c.Input))
 			want, wantShape := readPNG(t, filepath.Join(goldenDir, "expected", c.Expected))
-			got, gotShape := runChain(t, c.Ops, in, shape)
+			got, gotShape := runChain(t, asOpenCV(c.Ops), in, shape)
 			if gotShape.Width != c.Width || gotShape.Height != c.Height {
 				t.Fatalf("%v, want %d×%d", gotShape, c.Width, c.Height)
 			}

@@ -47,7 +47,7 @@ func TestGoldenTypes(t *testing.T) {
 		for _, c := range cases {
 			t.Run(strings.Join(c.Ops, " ")+"/"+c.Input, func(t *testing.T) {
 				in, want := readSamples(t, filepath.Join(dir, "inputs", c.Input)), readSamples(t, filepath.Join(dir, "expected", c.Expected))
-				stages, err := in.stages(t, c.Ops...)
+				stages, err := in.stages(t, asOpenCV(c.Ops)...)
 				if err != nil {
 					t.Fatal(err)
 				}

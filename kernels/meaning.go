@@ -95,15 +95,14 @@ func (a *Adapted) forLabels(call Call) Call {
 		if call.picks() {
 			break
 		}
-		usual := filter.text == "auto" || filter.text == call.Def.param("filter").Text && (name != "resize" || filter.omitted)
-		if !usual && (filter.text != "area" || call.Args.Float(stepKeys[0]) == 0) { // the default of pixel
+		if !filter.omitted && filter.text != "auto" && filter.text != call.Def.param("filter").Text {
 			a.notice("%s: filter=%s would invent labels, so they were picked as by nearest-exact; to average their numbers, put calc:expr=b1 first", name, filter.text)
 		}
 		a.Picked = true
 		return call.with(askedFilterKey, filter).with("filter", value{text: "nearest-exact"})
 	case name == "rotate" || name == "affine" || name == "pyrdown" || name == "pyrup":
 		a.Picked = a.Picked || !call.with(labelsKey, value{}).picks()
-	case call.ranks() && a.Result.KeepsAll && !a.Result.Pixel.Type.Computes() && !a.Result.Pixel.Type.IsFloat():
+	case call.ranks() && !a.Result.Pixel.Type.Computes() && !a.Result.Pixel.Type.IsFloat():
 		return call.told(sameTypeKey)
 	case call.mixes():
 		a.notice("%s invents labels, because it computes with their numbers; median, erode, dilate, open and close keep them", name)
@@ -201,9 +200,9 @@ func (a *Adapted) forFormula(call Call) (Call, error) {
 	}
 	p := &a.Result.Pixel
 	program := f.For(p.input("", a.Result.Colours))
-	namesMissing, heedsNaN := f.NamesNaN() || program.NamesMissing(), a.Result.KeepsAll || f.HasGuards()
+	namesMissing := f.NamesNaN() || program.NamesMissing()
 	a.MakesMissing = a.MakesMissing || namesMissing || program.MayGiveNaN()
-	if p.Nodata == "" && (namesMissing || heedsNaN && !a.Result.NoMissing && program.MayGiveNaN()) {
+	if p.Nodata == "" && (namesMissing || (!a.Result.NoMissing && program.MayGiveNaN())) {
 		a.MarksNaN, p.Nodata = true, dtype.Float32.Spare()
 		call = call.told(missingKey)
 	}

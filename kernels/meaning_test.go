@@ -105,7 +105,7 @@ func TestLabelsArePicked(t *testing.T) {
 func TestLabelsKeepTheirType(t *testing.T) {
 	const missing = math.MaxInt32
 	p := rowImage(Pixel{Type: dtype.Int32, Nodata: dtype.NodataOf(missing)}, 1, 0, 0, 70000, 0, missing)
-	a, stages, err := p.adapted("dilate", Canvas{Labels: true, KeepsAll: true})
+	a, stages, err := p.adapted("dilate", Canvas{Labels: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -163,27 +163,27 @@ func TestNamesOfBands(t *testing.T) {
 		}
 	}
 	chain, err := Parse([]string{"calc:expr=b9+Red"})
-	if err != nil || !slices.Equal(chain.NeedsOf(names), []int{2, 9}) || !chain.NamesBands() || MustParse("calc:expr=B8+NaN", "blur").NamesBands() {
-		t.Errorf("needs %v: %v", chain.NeedsOf(names), err)
+	if err != nil || !slices.Equal(chain.Uses().Among(names), []int{2, 9}) || !chain.NamesBands() || MustParse("calc:expr=B8+NaN", "blur").NamesBands() {
+		t.Errorf("needs %v: %v", chain.Uses().Among(names), err)
 	}
 }
 
 func TestNaNOfCalc(t *testing.T) {
 	p := rowImage(Pixel{}, 1, 0, 255)
 	for _, c := range []struct {
-		expr     string
-		keepsAll bool
-		nodata   dtype.Nodata
-		want     []float64
+		expr      string
+		noMissing bool
+		nodata    dtype.Nodata
+		want      []float64
 	}{
-		{"where(b1,1,nan)", false, "255", []float64{255, 1}},
-		{"b1/b1", false, "", []float64{0, 1}},
-		{"b1/b1", true, "255", []float64{255, 1}},
-		{"b1/0", true, "255", []float64{255, 254}},
-		{"b1*1e38-b1*1e38", true, "255", []float64{0, 255}},
-		{"(b1/b1>0)*510/2", true, "", []float64{0, 255}},
+		{"where(b1,1,nan)", true, "255", []float64{255, 1}},
+		{"b1/b1", true, "", []float64{0, 1}},
+		{"b1/b1", false, "255", []float64{255, 1}},
+		{"b1/0", false, "255", []float64{255, 254}},
+		{"b1*1e38-b1*1e38", false, "255", []float64{0, 255}},
+		{"(b1/b1>0)*510/2", false, "", []float64{0, 255}},
 	} {
-		_, stages, err := p.adapted("calc:expr="+c.expr+" cast", Canvas{KeepsAll: c.keepsAll})
+		_, stages, err := p.adapted("calc:expr="+c.expr+" cast", Canvas{NoMissing: c.noMissing})
 		if err != nil {
 			t.Fatal(err)
 		}

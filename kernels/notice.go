@@ -55,14 +55,12 @@ func (l stageList) addNotice(n surprise) {
 	}
 }
 
-// Meant returns a text for each default that the user has spelled out, and that otherwise gets a notice. The
-// normalised form of a chain does not show this, so the list goes beside it, to Meaning.
+// Meant returns a text for each rotate whose default for expand the user has spelled out, and that otherwise gets a
+// notice. The normalised form of a chain does not show this, so the list goes beside it, to Meaning.
 func (c Chain) Meant() (calls []string) {
 	for _, call := range c {
-		for name, text := range call.surprisingDefaults {
-			if !call.Args[name].omitted {
-				calls = append(calls, text)
-			}
+		if call.cutsCorners() && !call.Args["expand"].omitted {
+			calls = append(calls, call.String()+" expand")
 		}
 	}
 	return calls
@@ -72,30 +70,14 @@ func (c Chain) Meant() (calls []string) {
 func (c Chain) Meaning(meant []string) Chain {
 	c = slices.Clone(c)
 	for i, call := range c {
-		for name, text := range call.surprisingDefaults {
-			v := call.Args[name]
-			v.omitted = !slices.Contains(meant, text)
-			c[i] = c[i].with(name, v)
+		if call.cutsCorners() {
+			c[i] = call.with("expand", value{omitted: !slices.Contains(meant, call.String()+" expand")})
 		}
 	}
 	return c
 }
 
-// surprisingDefaults yields the name and the text for Meant of each parameter with Param.surprises that has its default.
-func (c Call) surprisingDefaults(yield func(name, text string) bool) {
-	for _, p := range c.Def.Params {
-		if !p.surprises || p.format(c.Args[p.Name]) != p.DefaultText() {
-			continue
-		}
-		text := c.String()
-		if p.Kind != KindChoice { // stored jobs have the call alone for its one choice
-			text += " " + p.Name
-		}
-		if !yield(p.Name, text) {
-			return
-		}
-	}
-}
+func (c Call) cutsCorners() bool { return c.Def.Name == "rotate" && !c.Args.Bool("expand") }
 
 // mayBeClassesKey is the key of Args for a call that mixes one band, which no file has
 // marked as labels. Its text is the notice.

@@ -41,17 +41,14 @@ func wantNotice(t *testing.T, what string, notices []string, fact string) {
 func TestNotices(t *testing.T) {
 	for _, c := range []struct{ ops, always, onMaps string }{
 		{"blur unsharp", "", ""},
-		{"blur:sigma=7.5 unsharp:sigma=1", "", ""},
-		{"blur:sigma=8 blur:sigma=8", "size=0", ""},
+		{"blur:size=31,sigma=7.5 unsharp:size=5,sigma=1", "", ""},
+		{"blur:sigma=8", "", ""},
+		{"blur:size=31,sigma=8 blur:size=31,sigma=8", "size=0", ""},
 		{"unsharp:size=7,sigma=2", "size=0", ""},
 		{"blur:size=0,sigma=200", "", ""},
 		{"blur:size=0,sigma=300", "1023", ""},
-		{"resize:width=50", "", ""},
-		{"resize:width=49", "filter=area", ""},
-		{"resize:width=101,height=10", "filter=area", ""},
-		{"resize:width=60 resize:width=30", "", ""},
+		{"resize:width=10", "", ""},
 		{"resize:width=10,filter=linear", "", ""},
-		{"components resize:width=60", "nearest-exact", ""},
 		{"thumbnail:fit=10x10", "", ""},
 		{"resize:width=10,filter=nearest", "", "nearest-exact"},
 		{"thumbnail:fit=10x10,filter=nearest", "", "nearest-exact"},
@@ -166,18 +163,9 @@ func TestNoticesAboutSamples(t *testing.T) {
 		samples []float64
 		fact    string
 	}{
-		{"bc:alpha=1,beta=-60", Pixel{}, false, []float64{59, 200}, "negative=clip"},
-		{"bc:alpha=1,beta=-60", Pixel{}, false, []float64{60, 200}, ""},
-		{"bc:alpha=1,beta=-60,negative=abs", Pixel{}, false, []float64{0}, ""},
-		{"bc:alpha=1,beta=-60,negative=clip", Pixel{}, false, []float64{0}, ""},
-		{"bc:alpha=1,beta=-60", Pixel{Nodata: "0"}, false, []float64{0, 200}, ""},
-		{"bc:alpha=1,beta=-60", Pixel{Alpha: true}, false, []float64{0, 0, 200, 1}, ""},
-		{"bc:alpha=1,beta=-60", Pixel{Alpha: true, Nodata: "9"}, false, []float64{0, 255}, "negative=clip"},
-		{"bc:alpha=-1,beta=255", Pixel{}, false, []float64{0, 255}, ""},
-		{"bc:alpha=-1,beta=100", Pixel{}, false, []float64{101}, "negative=clip"},
-		{"bc:alpha=0,beta=-1", words, false, []float64{7}, "negative=clip"},
-		{"bc", floats, false, []float64{0, 1, math.NaN()}, ""},
-		{"bc", floats, false, []float64{-1, 1}, "negative=clip"},
+		{"bc:beta=-60", Pixel{}, false, []float64{59, 200}, ""},
+		{"cast", Pixel{Type: dtype.Uint32, Nodata: "300"}, false, []float64{300, 200}, ""},
+		{"cast", Pixel{Type: dtype.Uint16, Alpha: true}, false, []float64{300, 0, 200, 1}, ""},
 		{"colormap", floats, false, []float64{350, 2750, math.NaN()}, "autocontrast"},
 		{"heatmap", Pixel{Type: dtype.Int16}, false, []float64{-20, -5}, "32767"},
 		{"colormap", Pixel{Type: dtype.Float32, Nodata: "0.5"}, false, []float64{350, 0.5}, "autocontrast"},
@@ -216,9 +204,6 @@ func TestNegativeResults(t *testing.T) {
 				t.Errorf("%v, %s: %v", kind, negative, got)
 			}
 		}
-	}
-	if chain, _ := Parse([]string{"bc:negative=abs"}); strings.Contains(chain[0].String(), "negative") {
-		t.Errorf("the default is in %s, and so in keys", chain[0])
 	}
 }
 

@@ -73,6 +73,9 @@ func (c Call) String() string { return c.text(false) }
 func (c Call) Open() string { return c.text(true) }
 
 func (c Call) text(open bool) string {
+	if open && c.Def.bareDiffers && c.Args[c.Def.Params[0].Name].omitted {
+		return c.Def.Name
+	}
 	var b strings.Builder
 	b.WriteString(c.Def.Name)
 	separator := ":"
@@ -244,7 +247,7 @@ func parseCall(arg string, files bool) (Call, error) {
 		return Call{}, notice.Usage.Errorf("op", "unknown operation %q; %s'halorun ops' lists them", Brief(name), notice.Text(unknownHint(arg, files)))
 	}
 	if def.RunsCode && !files {
-		return Call{}, notice.Errorf("%s runs code, which is not allowed in a request; use 'halorun run' on the command line", def.Name)
+		return Call{}, notice.Errorf("%s runs code, which is not allowed in a request; use 'halorun convert' on the command line", def.Name)
 	}
 	if !hasParams {
 		return def.plainCall(), nil

@@ -140,7 +140,7 @@ func (p Param) inUnits(given value, t dtype.Type) (float64, error) {
 	}
 	switch {
 	case v > most && t == dtype.Uint8:
-		return 0, notice.Errorf("must be from %.7g to %.7g for %v samples; if INPUT has more bits, add option keep-all", least, most, t)
+		return 0, notice.Errorf("must be from %.7g to %.7g for %v samples", least, most, t)
 	case v < least || v > most:
 		return 0, fmt.Errorf("must be from %.7g to %.7g for %v samples", least, most, t)
 	case whole && v != math.Trunc(v):

@@ -168,7 +168,7 @@ type planeResize struct {
 	step           float64 // see stepKeys
 	pixel          Pixel
 	axes           *axisCache
-	usual          bool // the user has not chosen the filter
+	usual          bool // forVoxels has chosen the filter linear
 }
 
 // axisCache has the axis for the latest number of planes, since InPlanes is called for each plane.
@@ -177,7 +177,7 @@ type axisCache struct{ atomic.Pointer[resize.Axis] }
 func newPlaneResize(a Args) planeResize {
 	return planeResize{
 		length: a.Text("planes"), filter: a.Text("filter"), step: a.Float(stepKeys[2]),
-		pixel: a.Pixel(), axes: new(axisCache), usual: a["filter"].omitted,
+		pixel: a.Pixel(), axes: new(axisCache), usual: a["filter"].omitted && a.Text("filter") == "linear",
 	}
 }
 

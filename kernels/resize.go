@@ -16,7 +16,7 @@ import (
 // The filters of resize. auto is area along a side that shrinks, and linear along one that grows; see also Adapted.forPhoto.
 var (
 	filters     = []string{"linear", "area", "cubic", "lanczos4", "lanczos3", "nearest", "nearest-exact", "mode", "auto"}
-	filterParam = Param{Name: "filter", Label: "Method", Kind: KindChoice, Text: "linear", Choices: filters, Doc: filterDoc, surprises: true}
+	filterParam = Param{Name: "filter", Label: "Method", Kind: KindChoice, Text: "auto", Choices: filters, Doc: filterDoc}
 	lightParam  = Param{Name: "light", Label: "Average", Kind: KindChoice, Text: "codes", Choices: []string{"codes", "linear"}, Doc: "average the samples, or the light that they stand for (sRGB)"}
 	filterDoc   = "auto is lanczos3 for RGB, and otherwise area to shrink and linear to enlarge; area and lanczos3 suit smaller results; linear, cubic and lanczos4 alias there, since they skip pixels; nearest and nearest-exact keep the values of masks, and mode takes the most frequent class"
 )
@@ -35,7 +35,7 @@ var _ = register(Definition{
 		{Name: "width", Label: "Width", Kind: KindText, Normalise: normaliseLength, Doc: "pixels or a percentage; without it, the proportions stay"},
 		{Name: "height", Label: "Height", Kind: KindText, Normalise: normaliseLength, Doc: "the same for the height"},
 		{Name: "fit", Label: "Fit into", Kind: KindText, Normalise: normaliseBox, Doc: "WIDTHxHEIGHT of a box that the result fills, with the same proportions"},
-		{Name: "pixel", Label: "Pixel size", Kind: KindText, Normalise: normalisePixel, optional: true, Doc: "the size of the result's pixels in nm, um, mm or m, such as 0.5um; the default filter is then area"},
+		{Name: "pixel", Label: "Pixel size", Kind: KindText, Normalise: normalisePixel, optional: true, Doc: "the size of the result's pixels in nm, um, mm or m, such as 0.5um"},
 		filterParam, lightParam,
 		{Name: "planes", Label: "Planes", Kind: KindText, Normalise: normaliseLength, optional: true, Doc: "planes along z, or a percentage; width and height do not follow it"},
 		{Name: "voxel", Label: "Voxel size", Kind: KindText, Normalise: normaliseVoxel, optional: true,
@@ -43,14 +43,6 @@ var _ = register(Definition{
 		canvasParam, canvasValueParam, gravityParam, multipleParam,
 	},
 	alongZ: func(a Args) bool { return a.Text("planes")+a.Text("voxel") != "" },
-	defaults: func(a Args) {
-		if a.Text("pixel") != "" && a["filter"].omitted {
-			a["filter"] = value{text: "area"}
-		}
-		if a.Text("voxel") != "" && a["filter"].omitted {
-			a["filter"] = value{text: "auto"}
-		}
-	},
 	Check: func(a Args) error {
 		sides := a.Text("width") + a.Text("height")
 		others := sides + a.Text("fit") + a.Text("pixel") + a.Text("planes")
@@ -116,14 +108,8 @@ func nearestShifts(s resize.Scaling) bool {
 
 // filterNotice returns the notice about the filter for a result of the given size.
 func filterNotice(a Args, in operand, width, height int) surprise {
-	sides := scalingsOf(a, in.Shape, Shape{width, height, in.Channels})
-	switch filter := a.Text("filter"); {
-	case checkSize(Shape{width, height, in.Channels}) != nil: // resizeTo reports it
-	case filter == "linear" && a["filter"].omitted && in.labels && (width != in.Width || height != in.Height):
-		return surprise{Notice: notice.Of("resize: the default filter blends the numbers of labels; add filter=nearest-exact")}
-	case filter == "linear" && a["filter"].omitted && (belowHalf(in.Width, width) || belowHalf(in.Height, height)):
-		return surprise{Notice: notice.Of("resize: the default filter skips pixels below half the size, which can give false patterns; add filter=area or filter=lanczos3")}
-	case filter == "nearest" && (nearestShifts(sides[0]) || nearestShifts(sides[1])):
+	out := Shape{width, height, in.Channels}
+	if sides := scalingsOf(a, in.Shape, out); a.Text("filter") == "nearest" && checkSize(out) == nil && slices.ContainsFunc(sides[:], nearestShifts) {
 		return surprise{onMaps: true, Notice: notice.Of(nearestNotice)}
 	}
 	return surprise{}

@@ -13,7 +13,7 @@ var _ = register(Definition{
 	Doc:     "turns the image clockwise (rotate; warpAffine unless the angle is a multiple of 90)",
 	Params: []Param{
 		{Name: "angle", Label: "Angle", Kind: KindFloat, unit: "°", Default: 90, Min: -360, Max: 360, Usual: Range{-180, 180}, Step: 1, Doc: "degrees clockwise"},
-		{Name: "expand", Label: "Show the whole image", Kind: KindBool, surprises: true, Doc: "enlarge the result so that it shows the whole image"},
+		{Name: "expand", Label: "Show the whole image", Kind: KindBool, Doc: "enlarge the result so that it shows the whole image"},
 		valueParam,
 	},
 	fills: func(a Args) bool { return math.Mod(a.Float("angle"), 90) != 0 },

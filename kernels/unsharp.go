@@ -12,15 +12,16 @@ var _ = register(Definition{
 	Name: "unsharp", Order: 24, Label: "Sharpen", Group: groupSmooth, Border: BorderReflect101, keeps: keepsBands,
 	Summary: "sharpen a photograph with an unsharp mask",
 	Doc:     "unsharp mask: v + amount·(v − blurred) for every sample v (GaussianBlur, addWeighted)",
-	advised: "unsharp:size=0,sigma=1,amount=0.7",
+	advised: "unsharp:sigma=1,amount=0.7",
 	Params: []Param{
-		{Name: "size", Label: "Size", Kind: KindInt, Default: 5, Max: maxGaussian, Odd: true, Usual: Range{1, 51}, Step: 2, Length: true, Doc: "width and height of the blur's kernel; 0 derives it from sigma"},
+		{Name: "size", Label: "Size", Kind: KindInt, Default: 5, Max: maxGaussian, Odd: true, Usual: Range{1, 51}, Step: 2, Length: true, Doc: "width and height of the blur's kernel; 0, the default with sigma, derives it from that"},
 		{Name: "sigma", Label: "Radius", Kind: KindFloat, Max: 1e4, Usual: Range{0, 20}, Step: 0.5, Length: true, Doc: "standard deviation of the blur in pixels; 0 derives it from the size"},
 		{Name: "amount", Label: "Strength", Kind: KindFloat, Default: 1, Max: 100, Usual: Range{0, 5}, Step: 0.1, Doc: "factor for the difference"},
 		{Name: "threshold", Label: "Ignored differences", Kind: KindInt, level: spanLevel, Max: 255, Usual: Range{0, 50}, Step: 1, Doc: "differences up to this value are ignored"},
 	},
-	Check:  checkGaussian,
-	notice: func(a Args, _ operand) surprise { return narrowWindow("unsharp", "", a) },
+	defaults: sizeFromSigma,
+	Check:    checkGaussian,
+	notice:   func(a Args, _ operand) surprise { return narrowWindow("unsharp", "", a) },
 	Build: func(a Args, _ int) ([]Op, error) {
 		if t := a.Type(); t != dtype.Uint8 {
 			return []Op{deepUnsharp{deepGaussian(t, gaussianSize(a), a.Float("sigma")), a.Float("amount"), a.Float("threshold")}}, nil

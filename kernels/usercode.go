@@ -73,8 +73,8 @@ var gridParams = []Param{
 	{Name: "pad", Label: "Pad", Kind: KindBool, optional: true, Doc: "blocks at the edges are mirrored to the full size, and cut back"},
 	{Name: "min-mask", Label: "Least mask", Kind: KindText, Normalise: unlessEmpty(normaliseShare), optional: true,
 		Doc: "the least share of a block that the mask must cover, such as 50%"},
-	{Name: "in-halo", Label: "In the halo", Kind: KindChoice, Text: "auto", optional: true, Choices: []string{"auto", "keep", "drop"},
-		Doc: "rows in the halo, and slivers of mirrored objects; auto keeps them, with a notice about rows"},
+	{Name: "in-halo", Label: "In the halo", Kind: KindChoice, Text: "drop", Choices: []string{"keep", "drop"},
+		Doc: "rows in the halo, and slivers of mirrored objects"},
 	{Name: "names", Label: "Names", Kind: KindText, Normalise: normaliseFreeText, optional: true,
 		Doc: "of the result's bands, separated by commas"},
 	alphaParam,
@@ -276,7 +276,7 @@ type UserCode struct {
 	// Pad and PadZ are the side and the planes to whose multiples blocks are mirrored, or 0.
 	Pad, PadZ int
 	MinMask   float64 // the least share of a block that a mask must cover
-	InHalo    string  // "auto", "keep" or "drop"
+	InHalo    string  // "keep" or "drop"
 	Names     string  // of the result's bands, separated by commas
 	Alpha     bool    // the result's last band is alpha
 	Zoom      string  // such as "4", "1/2" or "800x600"; "" if the size stays
@@ -460,4 +460,4 @@ func (c Call) Ignoring(names string) Call {
 	return c.with("without", value{text: names})
 }
 
-var errOnlyInJobs = errors.New("your own code runs only in a job, such as one of 'halorun run'")
+var errOnlyInJobs = errors.New("your own code runs only in a job, such as one of 'halorun convert'")

@@ -25,7 +25,7 @@ func TestUserCodeParameters(t *testing.T) {
 		`command=f,args=" ",block="1024",type=auto,bands=0`: {Command: "f", Args: " "},
 	} {
 		want.Op, want.Block = "exec", 1024
-		want.InHalo = "auto"
+		want.InHalo = "drop"
 		chain, err := Parse([]string{"exec:" + text})
 		if err != nil || chain.UserCode()[0] != want {
 			t.Errorf("%s: %+v, %v", text, chain.UserCode(), err)

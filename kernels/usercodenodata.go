@@ -22,19 +22,12 @@ const (
 
 // Holes is what a job says about the missing pixels that python and exec get.
 type Holes struct {
-	Keep        bool // missing=keep is the default
-	Masked      bool // the input's missing samples stand for its file's mask
-	AlphaIsMask bool // its alpha does
+	AlphaIsMask bool // the input's alpha stands for its file's mask
 	AddsAlpha   bool // OUTPUT takes alpha as a mask or as transparency, rather than as one more band
 }
 
 // holesKey is the key of Args for Holes. No parameter has that name.
 const holesKey = " holes"
-
-// KeepsAll reports whether the call has missing=, names= or halo-t=, or returns labels. A job then keeps all by default.
-func (u UserCode) KeepsAll() bool {
-	return u.Missing != "" || u.Names != "" || u.Frames > 0 || u.Returns == ReturnsLabels
-}
 
 // MayFill reports whether the user has allowed the code to fill missing pixels.
 func (u UserCode) MayFill() bool { return u.Missing == missingFunction }
@@ -92,17 +85,13 @@ func (g *Grid) offered() (hasNodata, hasAlpha bool) {
 	return hasNodata, hasAlpha
 }
 
-// keepsMissing reports whether the result is made missing where the input is. inherits says that the
-// result has the input's nodata.
-func (g *Grid) keepsMissing(h Holes, inherits bool) bool {
+// keepsMissing reports whether the result is made missing where the input is.
+func (g *Grid) keepsMissing() bool {
 	if g.Stretches { // the code may have cropped the image
 		return g.Code.Missing == missingKeep
 	}
 
-	// Other integers cannot show where the mask was.
-	losesMask := h.Masked && !inherits && !g.Code.Type.IsFloat()
-	byDefault := !g.Code.MayFill() && (h.Keep || losesMask)
-	return g.Code.Missing == missingKeep || byDefault || g.HidesMask
+	return !g.Code.MayFill() || g.HidesMask
 }
 
 // chooseImagePixel chooses alpha and nodata for code that returns samples.
@@ -122,7 +111,7 @@ func (g *Grid) chooseImagePixel(h Holes) {
 	alike := sameBands && code.Type == in.Type
 	value, hasNodata := in.Nodata.In(in.Type)
 	inherits := alike && in.Nodata != "" && !(code.Bool && (value == 0 || value == 1))
-	g.Keeps = g.keepsMissing(h, inherits)
+	g.Keeps = g.keepsMissing()
 
 	returnsAlpha := code.Alpha || (in.Alpha && sameBands && !g.HidesMask)
 	offersNodata, transparent := g.offered()

@@ -47,7 +47,7 @@ type Ground struct {
 func (w World) isMercator() bool { return w.Mercator || w.CRS == "EPSG:3857" }
 
 // errNoWorld is for callers that know only the shape of an image.
-var errNoWorld = notice.Errorf("needs the georeferencing or the pixel size of a file; give the size in pixels, or use 'halorun run'")
+var errNoWorld = notice.Errorf("needs the georeferencing or the pixel size of a file; give the size in pixels, or use 'halorun convert'")
 
 // lacksMetres returns the error for a length of the world. instead is a remedy that needs none.
 func (w World) lacksMetres(instead string) error {

@@ -164,7 +164,7 @@ func TestColours(t *testing.T) {
 		"half after cast":     {glass, both, "cast:type=uint16 border:all=1,value=0;32768" + toBytes, "jpeg", []byte{127, 0, 0}, true, false},
 		"CMYK JPEG":           {jpeg, srgb, "", "png", []byte{119, 119, 119}, true, false},
 		"CMYK TIFF":           {tiff, srgb, "", "png", []byte{119, 119, 119}, true, false},
-		"CMYK by formula":     {tiff, usual, "", "png", []byte{0, 128, 128}, false, true},
+		"CMYK by default":     {tiff, usual, "", "png", []byte{119, 119, 119}, true, true},
 		"BMP":                 {bmpWith(linear.ICC), srgb, "", "png", []byte{188, 188, 188}, true, false},
 		"BMP cut short":       {bmpWith(linear.ICC)[:200], srgb, "", "png", []byte{128, 128, 128}, false, true},
 	} {

@@ -82,6 +82,7 @@ func TestFormats(t *testing.T) {
 				// Each result comes from all inputs and all setups. Their pairs take turns.
 				for i, in := range slices.Sorted(maps.Keys(all)) {
 					job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: ops, Format: format, Read: all[in]}}
+					job.Read.Depth, job.Read.Bands = raster.Depth8, []int{1, 2, 3}
 					for k, s := range setups {
 						if (turn+f+c+i+k)%step != 0 {
 							continue

@@ -74,11 +74,11 @@ func TestKeysOfSubsamplingAndProfile(t *testing.T) {
 		base, added string
 		changes     bool
 	}{
-		{"", "subsampling=420", false},
+		{"quality=80", "subsampling=420", false},
 		{"", "subsampling=444", true},
 		{"quality=keep", "subsampling=420", true},
 		{"format=dzi quality=90", "subsampling=420", true},
-		{"", "profile=keep", false},
+		{"", "profile=keep", true},
 		{"strip=true", "profile=keep", true},
 	} {
 		if changes := recipeOf(t, c.base).Key(nil) != recipeOf(t, c.base+" "+c.added).Key(nil); changes != c.changes {

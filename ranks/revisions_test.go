@@ -1,6 +1,7 @@
 package ranks_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -47,7 +48,7 @@ func TestRevisions(t *testing.T) {
 		case "conv":
 			op = "conv:kernel=emboss"
 		case "resize":
-			op = "resize:width=800" // with the default filter
+			op = "resize:width=800,filter=linear"
 		}
 		format := "pnm"
 		if d.KeepsDepth {
@@ -100,6 +101,9 @@ func writingRevision(format, compression string) int {
 // convert returns the output of an operation for an image.
 func convert(t *testing.T, path, op, format, compression string) []byte {
 	t.Helper()
+	if format == "tiff" {
+		compression = cmp.Or(compression, "none")
+	}
 	f, err := os.Open(path)
 	if err != nil {
 		t.Fatal(err)
@@ -109,7 +113,7 @@ func convert(t *testing.T, path, op, format, compression string) []byte {
 		t.Fatal(err)
 	}
 	defer in.Close()
-	job := ranks.Job{Recipe: recipe.Recipe{Ops: []string{op}, Format: format, Compression: compression}, Output: ranks.File{Name: "out"}}
+	job := ranks.Job{Recipe: recipe.Recipe{Ops: []string{op}, Format: format, Compression: compression, Quality: raster.DefaultQuality}, Output: ranks.File{Name: "out"}}
 	if job.Crops, _, err = compute.Trim(t.Context(), recipe.Request{Recipe: job.Recipe}, in, nil); err != nil {
 		t.Fatal(err)
 	}

@@ -123,7 +123,7 @@ func readingJob(t *testing.T, path string) ranks.Job {
 	if err != nil {
 		t.Fatal(err)
 	}
-	job := ranks.Job{Input: ranks.File{Name: path, Path: root, Links: files}, Recipe: recipe.Recipe{Format: "npy", KeepAll: "true"}}
+	job := ranks.Job{Input: ranks.File{Name: path, Path: root, Links: files}, Recipe: recipe.Recipe{Format: "npy"}}
 	job.Read.Depth, job.Read.Strict = samples.Keep, true
 	return job
 }

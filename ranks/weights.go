@@ -84,7 +84,7 @@ func (r *Rank) knowsCosts() bool { return !r.image.RunsCode() && r.probe.At == n
 // all rows. link is what all rows cost the head's link, or 0 if that is unknown.
 func (r *Rank) estimateWeights(readers []bool, serial bool, link float64) []float64 {
 	p, head, size := r.image, r.job.Head, len(readers)
-	if serial && r.keepsAllRows() {
+	if serial && r.holdsRows() {
 		weights := make([]float64, size)
 		weights[head] = 1
 		return weights
@@ -122,9 +122,9 @@ func (r *Rank) estimateWeights(readers []bool, serial bool, link float64) []floa
 	return weights
 }
 
-// keepsAllRows reports whether the head should keep the rows that it decodes until user code needs them. They would cross a link
+// holdsRows reports whether the head should keep the rows that it decodes until user code needs them. They would cross a link
 // twice if they were dealt in turn.
-func (r *Rank) keepsAllRows() bool {
+func (r *Rank) holdsRows() bool {
 	stages := r.part.Image.Stages
 	return stages[0].OnlyKeeps() && stages[1].Grid() != nil && r.world.Spread() && r.job.Head < r.world.Staying() &&
 		inputSize(r.part.Image) < float64(r.budget().waitingBytes())

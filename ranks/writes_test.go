@@ -97,6 +97,9 @@ func TestEachByteIsWrittenOnce(t *testing.T) {
 		job := ranks.Job{
 			Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Format: rapid.SampledFrom([]string{"ppm", "tiff", "pnm"}).Draw(rt, "format"), Ops: rapid.SampledFrom([][]string{{"invert"}, {"blur:size=3", "gray"}, {"edges:low=20,high=60"}}).Draw(rt, "ops")},
 		}
+		if job.Format == "tiff" {
+			job.Compression = "none"
+		}
 		size := rapid.IntRange(1, 6).Draw(rt, "size")
 		l := layout{
 			setup: setup{

@@ -2,6 +2,7 @@ package scaling
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -121,7 +122,11 @@ func (p *Plan) stack(ctx context.Context, w *workFolder, all []input) error {
 		})
 		return err
 	}
-	if err := convert(p.Input, one, p.Jobs.Options.Read); err != nil {
+	read := p.Jobs.Options.Read
+	if read.Scale == nil {
+		read.Depth = cmp.Or(read.Depth, raster.Depth8) // the copies are stacked as bytes
+	}
+	if err := convert(p.Input, one, read); err != nil {
 		return err
 	}
 	for i, place := range p.Places {

@@ -9,8 +9,14 @@ import (
 	"halorun/internal/codec/heif"
 )
 
-// decode decodes a HEIC or AVIF, and writes its rows.
-func decode(from, to *os.File, withAlpha bool) error {
+// wanted says what to decode.
+type wanted struct {
+	alpha bool // instead of the colours
+	bytes int  // of a sample
+}
+
+// decode decodes a HEIC or AVIF, and writes its rows with samples of so many bytes.
+func decode(from, to *os.File, withAlpha bool, bytes int) error {
 	st, err := from.Stat()
 	if err != nil {
 		return err
@@ -22,30 +28,32 @@ func decode(from, to *os.File, withAlpha bool) error {
 	if err := limitTime(m.Seconds()); err != nil {
 		return err
 	}
-	colours, err := decodeItem(from, st.Size(), m, false)
+	colours, err := decodeItem(from, st.Size(), m, wanted{false, bytes})
 	if err != nil {
 		return err
 	}
 	defer colours.memory.Free()
 	var opacity *decodedImage
 	if withAlpha {
-		if opacity, err = decodeItem(from, st.Size(), m, true); err != nil {
+		if opacity, err = decodeItem(from, st.Size(), m, wanted{true, bytes}); err != nil {
 			return fmt.Errorf("alpha: %w", err)
 		}
 		defer opacity.memory.Free()
 	}
-	return write(to, m, colours, opacity)
+	return write(to, m, colours, opacity, bytes)
 }
 
 // decodeItem decodes the colours or the alpha of an image.
-func decodeItem(from *os.File, size int64, m *heif.Image, alpha bool) (*decodedImage, error) {
+func decodeItem(from *os.File, size int64, m *heif.Image, w wanted) (*decodedImage, error) {
 	decoder := decodeHEIC
 	if m.Codec == "avif" {
 		decoder = decodeAVIF
-	} else if p := decodeTiles(m, alpha); p != nil {
+	} else if p := decodeTiles(m, w); p != nil {
 		return p, nil
+	} else if w.bytes == 2 && !w.alpha {
+		return nil, errShallow
 	}
-	p, err := decoder(m, io.NewSectionReader(from, 0, size), alpha)
+	p, err := decoder(m, io.NewSectionReader(from, 0, size), w)
 	if err == nil && (p.width != m.Width || p.height != m.Height) {
 		err = fmt.Errorf("it has %d×%d pixels, but says %d×%d", p.width, p.height, m.Width, m.Height)
 	}
@@ -54,12 +62,13 @@ func decodeItem(from *os.File, size int64, m *heif.Image, alpha bool) (*decodedI
 
 var (
 	errDamaged    = errors.New("its pixels cannot be decoded; the file may be damaged or truncated")
+	errShallow    = errors.New("it is damaged, or of a kind whose bits cannot all be decoded; read it with a depth of 8, or make a PNG with 'vips copy'")
 	errDraftLevel = errors.New("its AV1 is invalid, as libaom 3.6.0 writes it above 35 megapixels; " +
 		"encode it with a newer libaom, or make a PNG of it with 'avifdec -c aom' and libaom 3.6.0")
 )
 
 // decodeAVIF returns an image before it is turned.
-func decodeAVIF(m *heif.Image, from *io.SectionReader, alpha bool) (*decodedImage, error) {
+func decodeAVIF(m *heif.Image, from *io.SectionReader, w wanted) (*decodedImage, error) {
 	mod, err := start(avifModule, m.ModuleMemory())
 	if err != nil {
 		return nil, err
@@ -69,7 +78,7 @@ func decodeAVIF(m *heif.Image, from *io.SectionReader, alpha bool) (*decodedImag
 	if err != nil {
 		return nil, err
 	}
-	m.Prepare(b, alpha)
+	m.Prepare(b, w.alpha)
 	facts, err := mod.alloc(24) // width, height, depth, number of images; the time of the first
 	if err != nil {
 		return nil, err
@@ -113,5 +122,5 @@ func decodeAVIF(m *heif.Image, from *io.SectionReader, alpha bool) (*decodedImag
 	if c.X+c.Width > width || c.Y+c.Height > height {
 		return nil, errDamaged
 	}
-	return ofRGBA(pixels[4*bytes*(c.Y*width+c.X):], c.Width, c.Height, 4*bytes*width, bytes), nil
+	return ofRGBA(pixels[4*bytes*(c.Y*width+c.X):], c.Width, c.Height, 4*bytes*width, bytes, w.bytes), nil
 }

@@ -8,8 +8,8 @@ import (
 )
 
 // decodeHEIC lets libheif decode an image, which is then already cropped and turned.
-func decodeHEIC(m *heif.Image, from *io.SectionReader, alpha bool) (*decodedImage, error) {
-	wrapper, err := m.Wrapper(alpha)
+func decodeHEIC(m *heif.Image, from *io.SectionReader, w wanted) (*decodedImage, error) {
+	wrapper, err := m.Wrapper(w.alpha)
 	if err != nil {
 		return nil, err
 	}
@@ -47,5 +47,5 @@ func decodeHEIC(m *heif.Image, from *io.SectionReader, alpha bool) (*decodedImag
 	if err != nil {
 		return nil, err
 	}
-	return ofRGBA(b, width, height, stride, 1), nil
+	return ofRGBA(b, width, height, stride, 1, w.bytes), nil
 }

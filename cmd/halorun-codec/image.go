@@ -10,6 +10,7 @@ import (
 	"halorun/internal/codec/heif"
 	"halorun/internal/codec/hevc"
 	"halorun/internal/rowbuf"
+	"halorun/kernels/dtype"
 )
 
 // decodedImage delivers rows with red, green and blue.
@@ -22,14 +23,20 @@ type decodedImage struct {
 // A painter fills rows, of which the first is row top of the image.
 type painter func(rows [][]byte, top int)
 
-// ofRGBA returns an image of RGBA in a module's memory. bytes is the size of a sample. Samples are
-// little-endian, and only their highest byte is used.
-func ofRGBA(pixels []byte, width, height, stride, bytes int) *decodedImage {
+// ofRGBA returns an image of RGBA in a module's memory. from and to are the bytes of a sample there and in the
+// image. Samples are little-endian.
+func ofRGBA(pixels []byte, width, height, stride, from, to int) *decodedImage {
 	paint := func(rows [][]byte, top int) {
 		for y, row := range rows {
-			src := pixels[(top+y)*stride+bytes-1:]
+			low := pixels[(top+y)*stride:]
+			high := low[from-1:]
 			for x := range width {
-				*(*[3]byte)(row[3*x:]) = [3]byte{src[4*x*bytes], src[(4*x+1)*bytes], src[(4*x+2)*bytes]}
+				r, g, b := 4*x*from, (4*x+1)*from, (4*x+2)*from
+				if to == 1 {
+					*(*[3]byte)(row[3*x:]) = [3]byte{high[r], high[g], high[b]}
+				} else {
+					*(*[6]byte)(row[6*x:]) = [6]byte{low[r], high[r], low[g], high[g], low[b], high[b]}
+				}
 			}
 		}
 	}
@@ -49,10 +56,11 @@ func (b *band) rows(rowBytes, n int) [][]byte {
 }
 
 // write writes the rows of an image, with alpha unless opacity is nil.
-func write(to *os.File, m *heif.Image, colours, opacity *decodedImage) error {
+func write(to *os.File, m *heif.Image, colours, opacity *decodedImage, bytes int) error {
 	// Threads hold up to five bands each, which must fit into codec.ProgramBytes. More would only wait for the file.
 	const bandBytes, mostThreads = 1 << 20, 4
-	height := min(max(bandBytes/(3*m.Width), 1), 64)
+	oneBand := m.Width * bytes
+	height := min(max(bandBytes/(3*oneBand), 1), 64)
 	var failure atomic.Pointer[fullError]
 	hevc.Each((m.Height+height-1)/height, min(runtime.GOMAXPROCS(0), mostThreads), func() func(int) bool {
 		var rgb, grey, rgba band
@@ -63,12 +71,16 @@ func write(to *os.File, m *heif.Image, colours, opacity *decodedImage) error {
 		}
 		return func(i int) bool {
 			top, n := i*height, min(height, m.Height-i*height)
-			paintColours(rgb.rows(3*m.Width, n), top)
+			paintColours(rgb.rows(3*oneBand, n), top)
 			b := rgb.bytes
 			if opacity != nil {
-				paintOpacity(grey.rows(3*m.Width, n), top)
-				rgba.rows(4*m.Width, n)
-				b = addAlpha(rgba.bytes, rgb.bytes, grey.bytes, m.Multiplied)
+				paintOpacity(grey.rows(3*oneBand, n), top)
+				rgba.rows(4*oneBand, n)
+				if b = rgba.bytes; bytes == 1 {
+					addAlpha(b, rgb.bytes, grey.bytes, m.Multiplied)
+				} else {
+					addAlpha(dtype.View[uint16](b), dtype.View[uint16](rgb.bytes), dtype.View[uint16](grey.bytes), m.Multiplied)
+				}
 			}
 			_, err := to.WriteAt(b, int64(top)*int64(len(b)/n))
 			if err != nil {
@@ -83,16 +95,16 @@ func write(to *os.File, m *heif.Image, colours, opacity *decodedImage) error {
 	return nil
 }
 
-// addAlpha fills and returns dst: the colours, with the green of grey as alpha.
-func addAlpha(dst, rgb, grey []byte, multiplied bool) []byte {
+// addAlpha fills dst with the colours, and the green of grey as alpha.
+func addAlpha[T uint8 | uint16](dst, rgb, grey []T, multiplied bool) {
+	white := int(^T(0))
 	for x := range len(dst) / 4 {
-		pixel := [4]byte{rgb[3*x], rgb[3*x+1], rgb[3*x+2], grey[3*x+1]}
+		pixel := [4]T{rgb[3*x], rgb[3*x+1], rgb[3*x+2], grey[3*x+1]}
 		if a := int(pixel[3]); multiplied && a > 0 {
 			for i, v := range pixel[:3] {
-				pixel[i] = byte(min((int(v)*255+a/2)/a, 255))
+				pixel[i] = T(min((int(v)*white+a/2)/a, white))
 			}
 		}
-		*(*[4]byte)(dst[4*x:]) = pixel
+		*(*[4]T)(dst[4*x:]) = pixel
 	}
-	return dst
 }

@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -106,7 +107,10 @@ func run(from, to *os.File, do string, args []string) error {
 	case codec.Encode:
 		return encode(from, to, args)
 	case codec.Decode, codec.DecodeAlpha:
-		return decode(from, to, do == codec.DecodeAlpha)
+		if slices.Contains(args, codec.Deep) {
+			return decode(from, to, do == codec.DecodeAlpha, 2)
+		}
+		return decode(from, to, do == codec.DecodeAlpha, 1)
 	}
 	return fmt.Errorf("unknown task %q", do)
 }

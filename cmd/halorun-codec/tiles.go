@@ -15,19 +15,20 @@ type tiles struct {
 	*heif.Grid
 	images   []*hevc.Image
 	matrices []*hevc.Matrix
+	wanted
 }
 
 // decodeTiles decodes a HEIC on all processors, with the pixels of decodeHEIC. It returns nil for
 // images that only decodeHEIC can decode or refuse.
-func decodeTiles(m *heif.Image, alpha bool) *decodedImage {
-	g := m.Grid(alpha)
+func decodeTiles(m *heif.Image, w wanted) *decodedImage {
+	g := m.Grid(w.alpha)
 	const leastTile = 64 * 64 // the headers of smaller ones could take more memory than their samples
 	if g == nil || len(g.Tiles) > 1 && g.TileWidth*g.TileHeight < leastTile {
 		return nil
 	}
 	const mostThreads = 8 // each rank of a host may have such a process
 	n, threads := len(g.Tiles), min(runtime.GOMAXPROCS(0), mostThreads)
-	t := &tiles{g, make([]*hevc.Image, n), make([]*hevc.Matrix, n)}
+	t := &tiles{g, make([]*hevc.Image, n), make([]*hevc.Matrix, n), w}
 	// The first tile says how much memory each one needs.
 	if !t.parse(m, 0) {
 		return nil
@@ -57,7 +58,7 @@ func decodeTiles(m *heif.Image, alpha bool) *decodedImage {
 func (t *tiles) parse(m *heif.Image, i int) bool {
 	tile := t.Tiles[i]
 	p := hevc.Parse(m.Units(tile))
-	if p == nil || p.Width != t.TileWidth || p.Height != t.TileHeight || p.Depth > 8 && t.HasMirror {
+	if p == nil || p.Width != t.TileWidth || p.Height != t.TileHeight || (p.Depth > 8 && t.HasMirror && t.bytes == 1) {
 		return false
 	}
 	if !tile.HasMatrix {
@@ -68,13 +69,13 @@ func (t *tiles) parse(m *heif.Image, i int) bool {
 }
 
 func (t *tiles) newPainter() painter {
-	var colours hevc.Painter
+	colours, pixel := hevc.Painter{Deep: t.bytes == 2}, 3*t.bytes
 	var parts [][]byte
 	var upright band
 	return func(rows [][]byte, top int) {
-		c, painted := t.Source(0, top, len(rows[0])/3, len(rows)), rows
+		c, painted := t.Source(0, top, len(rows[0])/pixel, len(rows)), rows
 		if t.Transposes {
-			painted = upright.rows(3*c.Width, c.Height)
+			painted = upright.rows(pixel*c.Width, c.Height)
 		} else if t.Flips {
 			painted = slices.Clone(rows)
 			slices.Reverse(painted)
@@ -85,17 +86,17 @@ func (t *tiles) newPainter() painter {
 				nextX = min((x/t.TileWidth+1)*t.TileWidth, c.X+c.Width)
 				parts = parts[:0]
 				for _, row := range painted[y-c.Y : nextY-c.Y] {
-					parts = append(parts, row[3*(x-c.X):3*(nextX-c.X)])
+					parts = append(parts, row[pixel*(x-c.X):pixel*(nextX-c.X)])
 				}
 				i := y/t.TileHeight*t.Columns + x/t.TileWidth
 				colours.Paint(parts, t.images[i], t.matrices[i], x%t.TileWidth, y%t.TileHeight)
 			}
 		}
 		if t.Transposes {
-			orient.Transpose(rows, painted, 3, t.Mirrors, t.Flips)
+			orient.Transpose(rows, painted, pixel, t.Mirrors, t.Flips)
 		} else if t.Mirrors {
 			for _, row := range rows {
-				orient.Reverse(row, 3)
+				orient.Reverse(row, pixel)
 			}
 		}
 	}

@@ -30,13 +30,13 @@ func compareDecoders(t *testing.T, file []byte, alpha bool) bool {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got := decodeTiles(m, alpha)
+	got := decodeTiles(m, wanted{alpha, 1})
 	if got == nil {
 		return false
 	}
 	defer got.memory.Free()
 	defer closeModules()
-	want, err := decodeHEIC(m, from, alpha)
+	want, err := decodeHEIC(m, from, wanted{alpha, 1})
 	if err != nil {
 		return true // libheif checks more fields that the pixels do not depend on
 	}
@@ -105,7 +105,7 @@ func FuzzDecode(f *testing.F) {
 		if err != nil || m.Codec == "avif" || m.ModuleMemory() > 256<<20 {
 			return
 		}
-		p := decodeTiles(m, m.Alpha)
+		p := decodeTiles(m, wanted{m.Alpha, 1})
 		if p == nil {
 			return
 		}

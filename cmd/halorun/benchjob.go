@@ -21,7 +21,7 @@ import (
 	"halorun/internal/storage"
 )
 
-// benchScaling gives its job to the parser of halorun run or measure, and then measures it.
+// benchScaling gives its job to the parser of halorun convert or measure, and then measures it.
 func benchScaling(c *cli.Context) error {
 	file, err := jobToMeasure(c)
 	if err != nil {

@@ -39,10 +39,10 @@ func benchScalingCommand() *cli.Command {
 		Usage:     "measure how much faster a job gets with more ranks",
 		ArgsUsage: "[INPUT [OP...]]",
 		Description: "--job names any job of convert, run or measure, as their --print-job writes it. Its own outputs stay untouched. " +
-			"Or give an INPUT of 'halorun run', or synthetic:WIDTHxHEIGHT for a generated image, which is always the same. Each job runs like 'halorun run' and is timed " +
+			"Or give an INPUT of 'halorun convert', or synthetic:WIDTHxHEIGHT for a generated image, which is always the same. Each job runs like 'halorun convert' and is timed " +
 			"from start to end. Jobs with different numbers of ranks take turns, after a warm-up run of each. All outputs are compared.\n\n" +
 			"The results are written to the folder --out: report.html, scaling.json, scaling.csv, and plots of speed-up, efficiency and time as SVG and PNG. " +
-			"Flags that 'halorun run' also has apply to the jobs.",
+			"Flags that 'halorun convert' also has apply to the jobs.",
 		Flags: cmdline.Declare(flagsNamed("job"), []option.Flag{
 			{
 				Name: "ranks", Usage: "`LIST` of numbers of ranks, such as 1,2,4,8",

@@ -23,6 +23,14 @@ import (
 // other formats.
 var faultyFormats = []string{"ppm", "png", "tif", "jpg"}
 
+// faultyArgs returns the operations and flags of a faulty job with a certain OUTPUT.
+func faultyArgs(output string) []string {
+	if filepath.Ext(output) == ".tif" { // only without compression do all ranks write their rows in place
+		return append([]string{"--format", "tif", "--compression", "none"}, harness.FaultyOps...)
+	}
+	return harness.FaultyOps
+}
+
 // faultyFiles creates the input files of faulty jobs once and returns their folder. It has the same
 // image as in.ppm and in.png, of which only one rank can read rows, and want.FORMAT, written by
 // one undisturbed rank.
@@ -40,7 +48,7 @@ var faultyFiles = sync.OnceValues(func() (string, error) {
 	}
 	jobs := [][]string{{"in.png", "blur:size=1"}}
 	for _, format := range faultyFormats {
-		jobs = append(jobs, append([]string{"want." + format}, harness.FaultyOps...))
+		jobs = append(jobs, append([]string{"want." + format}, faultyArgs("want."+format)...))
 	}
 	for _, job := range jobs {
 		cmd := exec.Command(program, append([]string{"run", "-n", "1", "--checkpoint", "off", "in.ppm"}, job...)...)
@@ -97,7 +105,7 @@ func (f *faultyJob) ledger() string { return filepath.Join(f.dir, "ledger") }
 // run runs the job and returns its exit status and report.
 func (f *faultyJob) run(flags ...string) (int, report) {
 	f.Helper()
-	args := append([]string{"run", "--report", filepath.Join(f.dir, "r.json"), "--checkpoint-dir", f.ledger(), f.in, f.out}, harness.FaultyOps...)
+	args := append([]string{"run", "--report", filepath.Join(f.dir, "r.json"), "--checkpoint-dir", f.ledger(), f.in, f.out}, faultyArgs(f.out)...)
 	return f.command(append(args, flags...)...)
 }
 

@@ -21,7 +21,7 @@ func findCommand() *cli.Command {
 		Name:      "find",
 		Usage:     "find copies of an image and similar images in an index",
 		ArgsUsage: "INDEX [QUERY]",
-		Description: "'halorun index' makes INDEX. QUERY is an image, or - for stdin; it is read like an INPUT of 'halorun run'. Prints images and their scores from 0 to 1, " +
+		Description: "'halorun index' makes INDEX. QUERY is an image, or - for stdin; it is read like an INPUT of 'halorun convert'. Prints images and their scores from 0 to 1, " +
 			fmt.Sprintf("the best first. Copies score above %v. If nothing is similar, there are no results and the exit status is 0.", find.CopyScore),
 		Flags: cmdline.Declare([]option.Flag{
 			{
@@ -37,7 +37,7 @@ func findCommand() *cli.Command {
 			{Name: "html", Value: false, Usage: "print a web page that contains thumbnails"},
 			{Name: "page", Usage: "read page or frame `N` of QUERY, from 1", Default: "the first"},
 			{Name: "quiet", Aliases: "q", Value: false, Usage: "print only results and errors"},
-		}, flagsNamed("login geometry bands scale strict max-pixels")),
+		}, flagsNamed("login geometry bands scale strict salvage max-pixels")),
 		Action: findImages,
 	}
 }

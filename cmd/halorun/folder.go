@@ -202,7 +202,7 @@ func (o *runOptions) parseOne(c *cli.Context, all bool, given string) error {
 
 // namesStack reports whether OUTPUT is a stream, or has the name of a file that can hold all pages of INPUT.
 func (o *runOptions) namesStack() bool {
-	byName, _ := raster.Tiling{}.FormatFor("", o.Output)
+	byName, _ := raster.FormatFor("", o.Output)
 	named, chosen := raster.Named(byName), raster.Named(cmp.Or(o.Format, byName))
 	switch {
 	case o.OnlyTable():

@@ -28,7 +28,7 @@ var topics = []cmdline.Topic{
 	{Heading: "for the server", Flags: "listen data-dir index standby keep base-path"},
 	{Heading: "for access", Flags: "token-file allow-anyone public-name tls-cert tls-key"},
 	{Heading: option.Writing, Flags: "format quality subsampling compression dpi pyramid pyramid-filter block block-z table add qupath"},
-	{Heading: option.Samples, Flags: "keep-all bands channels depth scale unscale pixel-size nodata keep-alpha background profile"},
+	{Heading: option.Samples, Flags: "bands channels depth scale unscale pixel-size nodata keep-alpha background profile"},
 	{Heading: option.Planes, Flags: "page project"},
 	{Heading: option.Reading, Flags: "input-level reader geometry strict"},
 	{Heading: option.Folders},
@@ -70,9 +70,9 @@ func intros() map[string]cmdline.Intro {
 			More: "Begin with 'halorun convert --help'. 'halorun ops' lists the operations.",
 		},
 		"run": {
-			Examples: rows("halorun run photo.jpg edges.png blur:size=5 edges", "the pixels of OpenCV"),
-			Usual:    append(rows("--keep-all", "keep 16 bits, alpha, nodata and all planes"), ranks...),
-			More:     "'halorun convert --help' has more examples and flags. Both take the same flags.",
+			Examples: rows("halorun run -n 4 photo.jpg edges.png blur:size=5 edges", "on four ranks"),
+			Usual:    ranks,
+			More:     "'halorun convert --help' has more examples and flags.",
 		},
 		"convert": {
 			Examples: rows(

@@ -75,14 +75,9 @@ func bmpOf(width, bits, colours uint32, rest string) string {
 func TestConvertKeepsWhiteOfBMP(t *testing.T) {
 	t.Parallel()
 	e := folderWith(t, map[string]string{"a.bmp": bmpOf(2, 16, 0, "\xff\x7f\x01\x40")})
-	for command, want := range map[string]string{
-		"convert a.bmp %s": "\xff\xff\xff\x83\x00\x08", // as in Pillow
-		"run a.bmp %s":     "\xf8\xf8\xf8\x80\x00\x08", // as in OpenCV
-	} {
-		name := command[:3] + ".ppm"
-		if got, _ := e.result(fmt.Sprintf(command, name), name); !strings.HasSuffix(got, want) {
-			t.Errorf("%s gives %q", command, got)
-		}
+	const want = "\xff\xff\xff\x83\x00\x08" // as in Pillow
+	if got, _ := e.result("convert a.bmp a.ppm", "a.ppm"); !strings.HasSuffix(got, want) {
+		t.Errorf("the result is %q", got)
 	}
 }
 

@@ -54,9 +54,9 @@ var subjectKinds = []struct {
 	explain func(app *cli.App, name string) string
 }{{"command", explainCommand}, {"operation", explainOperation}, {"flag", explainFlag}, {"format", explainFormat}}
 
-// subjectNames returns the names of commands and operations, and those of the flags of halorun run.
+// subjectNames returns the names of commands and operations, and those of the flags of halorun convert.
 func subjectNames(app *cli.App) []string {
-	names := cmdline.Names(app.Command("run"))
+	names := cmdline.Names(app.Command("convert"))
 	for path := range cmdline.Commands(app) {
 		names = append(names, path)
 	}
@@ -95,9 +95,6 @@ func explainFlag(app *cli.App, name string) string {
 	var s cmdline.Screen
 	for _, f := range flags {
 		s.Wrapped("", "flag of "+strings.Join(commands[f.Usage+f.Default], ", ")+":")
-		if commands[f.Usage+f.Default][0] == "run" { // convert has another default
-			f.Default = "in halorun run, " + f.Default
-		}
 		s.Flag(f)
 	}
 	if flags != nil {

@@ -22,7 +22,7 @@ func indexCommand() *cli.Command {
 		Description: "INPUT is a folder, a quoted pattern such as 'photos/*.jpg', @FILE for a list of names, or @- for a list on stdin. " +
 			"INPUT, the names in a list and INDEX may be URLs such as az://CONTAINER/PATH or s3://BUCKET/KEY. " +
 			"The file INDEX appears or is replaced only when it is complete; 'halorun find' and 'halorun label' read it. " +
-			"An image that cannot be read is named and skipped. Hosts, progress and 'halorun resume' work as with 'halorun run'.",
+			"An image that cannot be read is named and skipped. Hosts, progress and 'halorun resume' work as with 'halorun convert'.",
 		Flags:  cmdline.Declare(flags),
 		Action: runJob,
 	}

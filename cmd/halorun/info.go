@@ -30,12 +30,12 @@ func infoCommand() *cli.Command {
 		Name: "info", Usage: "describe images by their headers, or measure their samples", ArgsUsage: "FILE...",
 		Description: "Prints format, size, sample type, bands, channel names, pages with their axes, levels, blocks, compression, pixel size, z step and georeferencing, " +
 			"a video's length, rate, codec and sound, " +
-			"also of samples that 'halorun run' refuses. Of several pages, the first is described. - is stdin. " +
+			"also of samples that 'halorun convert' refuses. Of several pages, the first is described. - is stdin. " +
 			"FILE may be a URL: az://, s3://, http:// or https://.\n\n" +
 			"FILE may also be a folder, a quoted pattern, or @FILE for a list, as for 'halorun convert'. Each image then gets a row, and damaged ones are marked. " +
 			"--stats adds the figures of each band over all images, and finds damage beyond the headers.\n\n" +
 			"--stats reads all samples as they are stored, and leaves out nodata, NaN and infinities. " +
-			"With --page all or a range, it measures those planes together, and each channel as a band. The flags for hosts, planes and messages are for --stats, and work as with 'halorun run'.",
+			"With --page all or a range, it measures those planes together, and each channel as a band. The flags for hosts, planes and messages are for --stats, and work as with 'halorun convert'.",
 		Flags: cmdline.Declare([]option.Flag{
 			{Name: "json", Value: false, Usage: "print JSON: a list with an object for each FILE"},
 			{Name: "stats", Value: false, Usage: "also print minimum, maximum, mean, deviation and percentiles of each band"},

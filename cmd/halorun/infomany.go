@@ -61,10 +61,6 @@ func (r *describer) describeMany(set *describedFile, stores *cloud.Access, read 
 	for i := range found {
 		found[i].Name = o.shownPath(found[i])
 	}
-	if s := r.surveyor; s != nil { // the grey that stands for the rest of a truncated JPEG must not count
-		defer func(before bool) { s.Read.Strict = before }(s.Read.Strict)
-		s.Read.Strict = true
-	}
 
 	var pooled pooledStats
 	failed := 0
@@ -223,7 +219,7 @@ func (m manyReader) describe(ctx context.Context, d *describedFile, path string)
 
 // checkSamples decodes one page, since the header of a truncated file is sound. It closes f.
 func checkSamples(ctx context.Context, name string, f storage.File, read raster.Options) error {
-	read.Strict, read.Strip, read.Depth = true, true, raster.DepthKeep
+	read.Strip, read.Depth = true, raster.DepthKeep
 	read.Page, read.LastPage = max(1, read.Page), 0
 
 	var o job.Request

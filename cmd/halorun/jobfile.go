@@ -43,7 +43,7 @@ func readJobFile(c *cli.Context) (*jobfile.File, error) {
 		return nil, nil
 	}
 	if c.IsSet("resume-job") { // Halorun never records --job, and the file could name code
-		return nil, usage("the record of job %s names a job file, so it was edited; repeat its 'halorun run' command with --resume", c.String("resume-job"))
+		return nil, usage("the record of job %s names a job file, so it was edited; repeat its 'halorun convert' command with --resume", c.String("resume-job"))
 	}
 	if err := localFlag(c, "job"); err != nil {
 		return nil, err
@@ -74,7 +74,7 @@ func (o *runOptions) takeArgs(c *cli.Context, file *jobfile.File) error {
 
 	switch {
 	case measures && len(file.Ops) > 0:
-		return usage("%s: halorun measure has no operations; use 'halorun run --job'", file.Where("ops"))
+		return usage("%s: halorun measure has no operations; use 'halorun convert --job'", file.Where("ops"))
 	case measures:
 		return checkMeasureArgs(args, c.Bool("print-job"))
 	case file.Labels != "":
@@ -143,7 +143,7 @@ func (o *runOptions) checkPrinted() error {
 			return nil
 		}
 	}
-	syntax, _, _ := raster.Compressions()
+	syntax, _ := raster.Compressions()
 	return wrongFlag("compression", " %q: use one of %s", o.Compression, syntax)
 }
 

@@ -69,7 +69,7 @@ var samples = map[string][]string{
 	"np": {"1", "7"}, "host": {"a:2,b:8", "vm[01-03]:4"}, "map-by": {"slot", "node"}, "threads": {"3"}, "tile-rows": {"1", "99"},
 	"format": {"png", "TIFF"}, "quality": {"1", "77", "keep"}, "compression": {"3", "zstd:4"}, "table": {"t.csv"}, "report": {"r.json", "4", "a b: c #d"}, "timeout": {"90s", "1h3m"},
 	"with": {"nir=a,b=c.tif", "dark=d/{{x}}: y.tif"}, "with-filter": {"area"}, "with-nodata": {"nir=0"}, "grid": {"union"}, "reslice": {"RAS,1mm"},
-	"qupath": {"auto"}, "channels": {"measurements"}, "mask": {"tissue.png"}, "send": {"weights.pt"},
+	"qupath": {"auto"}, "channels": {"measurements", "colours"}, "mask": {"tissue.png"}, "send": {"weights.pt"},
 	"exclude": {"@eaDir", "*.png", "a,b"}, "python-env": {"env.tar.gz"}, "reader": {"gdal"},
 	"block": {"256"}, "patches": {"256", "64,32"}, "block-z": {"64"}, "pixel-size": {"0.325um", "1,2,3nm"}, "subsampling": {"444"}, "dpi": {"300", "204x98"}, "pyramid-filter": {"mode"},
 	"zoom": {"3-9"}, "base-url": {"/tiles"},
@@ -103,6 +103,7 @@ func TestPrintJob(t *testing.T) {
 			}
 			switch values := samples[f.Name]; {
 			case f.Name == "resume" || f.Name == "standby": // they exclude --checkpoint off
+			case f.Name == "keep-all": // has no effect
 			case f.Name == "key-file": // needs --join-listen
 			case f.Name == "with" || f.Name == "with-nodata": // they need operations that use a partner; see TestPartnersInJobFiles
 			case f.Name == "send" || f.Name == "python-env" || f.Name == "mask": // they need python or exec

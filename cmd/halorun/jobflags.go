@@ -127,7 +127,7 @@ func outputFlags() []option.Flag {
 		{
 			Name: "qupath", Topic: option.Writing, Is: option.Measure | option.Stored,
 			Usage:   "`WHEN` a GeoJSON table has QuPath's detections with measurements: always, never, or auto: unless the image is a map",
-			Default: "never", Words: []string{"always", "never", "auto"},
+			Default: "auto; in measure, never", Words: []string{"always", "never", "auto"},
 		},
 		{
 			Name: "keep-times", Value: false, Topic: option.Writing, Is: option.Stored,

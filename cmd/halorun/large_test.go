@@ -24,7 +24,7 @@ func stoppedFolder(t *testing.T, format string, signal syscall.Signal) (f *fault
 	cmd := exec.Command(f.program, append([]string{
 		"run", "--checkpoint-dir", f.ledger(), "--checkpoint", "60", "--tile-rows", "16", "-n", "1", "--threads", "1", "--heartbeat-timeout", "1m",
 		"--split-pixels", "1000", "--output-name", "{stem}." + format, "--inject", "stop:rank=0,at=compute,stage=1,tile=10", filepath.Dir(f.in), f.dir,
-	}, harness.FaultyOps...)...)
+	}, faultyArgs(f.out)...)...)
 	cmd.Dir = f.dir
 	if err := errors.Join(os.WriteFile(f.in, content, 0o666), cmd.Start()); err != nil {
 		t.Fatal(err)

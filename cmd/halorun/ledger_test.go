@@ -24,7 +24,7 @@ import (
 func (f *faultyJob) halfDone(flags ...string) (id string) {
 	f.Helper()
 	args := append([]string{"run", "--checkpoint-dir", f.ledger(), "--checkpoint", "all", "--tile-rows", "16", "-n", "3", "--heartbeat-timeout", "1m",
-		"--inject", "stop:rank=2,at=compute,stage=1,tile=4", f.in, f.out}, harness.FaultyOps...)
+		"--inject", "stop:rank=2,at=compute,stage=1,tile=4", f.in, f.out}, faultyArgs(f.out)...)
 	cmd := exec.Command(f.program, append(args, flags...)...)
 	cmd.Dir = f.dir
 	if err := cmd.Start(); err != nil {

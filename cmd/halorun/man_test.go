@@ -13,7 +13,6 @@ import (
 
 	"halorun/cmd/halorun/cmdline"
 	"halorun/cmd/halorun/rulebook"
-	"halorun/cmd/internal/convert"
 	"halorun/internal/option"
 	"halorun/kernels"
 )
@@ -47,7 +46,7 @@ func TestReference(t *testing.T) {
 			t.Errorf("the pages have %s/%s.txt %d times", s.Kind, s.Name, n)
 		}
 	}
-	for _, f := range cmdline.Flags(r.man.App.Command("run")) {
+	for _, f := range cmdline.Flags(r.man.App.Command("convert")) {
 		if !strings.Contains(all, flagLine(f)) {
 			t.Errorf("--%s is missing; add its topic to flagPages", f.Name)
 		}
@@ -138,7 +137,7 @@ func (r *reference) takeRules(subject string) string {
 func (r *reference) addFlags() {
 	index := ""
 	for _, page := range flagPages {
-		for _, s := range r.man.Guide.Sections(r.man.App.Command("run")) {
+		for _, s := range r.man.Guide.Sections(r.man.App.Command("convert")) {
 			if slices.Contains(page.topics, option.Topic(s.Heading)) {
 				r.flags[page.file] = append(r.flags[page.file], s.Flags...)
 			}
@@ -146,11 +145,7 @@ func (r *reference) addFlags() {
 
 		var list, details, names []string
 		for _, f := range r.flags[page.file] {
-			line := "- " + flagLine(f)
-			if value := convert.Flags[f.Name]; value != "" {
-				line += "; `convert` defaults to `" + value + "`"
-			}
-			list, names = append(list, line), append(names, flagName(f))
+			list, names = append(list, "- "+flagLine(f)), append(names, flagName(f))
 			if rules := r.takeRules("flag/" + f.Name); rules != "" {
 				details = append(details, "## "+flagName(f), rules)
 			}
@@ -159,7 +154,7 @@ func (r *reference) addFlags() {
 		r.add(page.file, details...)
 		index += fmt.Sprintf("- [%s](%s): %s\n", page.title, page.file, strings.Join(names, ", "))
 	}
-	r.add(referenceIndex, "## Flags", "Defaults in brackets are those of `run`; [`convert`](commands.md#convert) changes some.", index)
+	r.add(referenceIndex, "## Flags", "Defaults are in brackets.", index)
 }
 
 func (r *reference) addCommands() {
@@ -233,8 +228,7 @@ func (r *reference) addOperations() {
 		var list, earlier []string
 		repeated := make(map[string][]string) // by earlier operation
 		for _, p := range d.Params {
-			value, remark := convertDefault(d.Name, p)
-			line := fmt.Sprintf("- `%s=%s`: %s", p.Name, value, escapeMarkdown(p.Describe()+remark))
+			line := fmt.Sprintf("- `%s=%s`: %s", p.Name, p.DefaultText(), escapeMarkdown(p.Describe()))
 			first := described[file+line]
 			if first == "" {
 				described[file+line] = d.Name
@@ -260,7 +254,7 @@ func (r *reference) addOperations() {
 	for _, group := range groups {
 		index += "- " + group + ": " + strings.Join(links[group], ", ") + "\n"
 	}
-	r.add(referenceIndex, "## Operations", "Parameters are shown with the defaults of `convert`.", index)
+	r.add(referenceIndex, "## Operations", "Parameters are shown with their defaults.", index)
 }
 
 func dashes(name string) string { return when(len(name) > 1, "-") + "-" + name }

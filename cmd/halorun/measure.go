@@ -12,7 +12,7 @@ import (
 	"halorun/launcher/jobs"
 )
 
-// halorun measure is halorun run without operations, whose OUTPUT is a table, and whose one partner has this name.
+// halorun measure is halorun convert without operations, whose OUTPUT is a table, and whose one partner has this name.
 const labelsPartner = "labels"
 
 const measureUsage = "IMAGE LABELS TABLE"
@@ -22,13 +22,13 @@ func measureCommand() *cli.Command {
 		Name: "measure", Usage: "measure an image under each object of a label image", ArgsUsage: measureUsage,
 		Description: "TABLE gets a row for each number but 0 in LABELS, in ascending order: area, bounding box and centroid, and the mean, minimum, maximum, " +
 			"count, sum and standard deviation of each band of IMAGE. It is Parquet if its name ends in .parquet, GeoJSON with outlines if in .geojson, and otherwise CSV. A name such as 'cells/{stem}.csv' gives a table for each image.\n\n" +
-			"IMAGE is any INPUT of 'halorun run', and is read with all its channels and in its own type. LABELS has one band of whole numbers, and is aligned " +
+			"IMAGE is any INPUT of 'halorun convert', and is read with all its channels and in its own type. LABELS has one band of whole numbers, and is aligned " +
 			"with IMAGE by its place on the map or by its size. If both have planes along z, an object spans all planes of its volume; '--page all' measures " +
 			"each plane by itself. For many images, LABELS is one file, a folder with the same names, or a pattern such as 'masks/{stem}.tif'.\n\n" +
 			"LABELS may also be GeoJSON with polygons. Its features count from 1, and their properties become columns. " +
 			"Only the chunks under them are read. Add '--overlap each' for features that overlap, and for points. " +
 			"Add '--weights area' for polygons that cover only a few pixels.\n\n" +
-			"Hosts, job files, progress and 'halorun resume' work as with 'halorun run'.",
+			"Hosts, job files, progress and 'halorun resume' work as with 'halorun convert'.",
 		Flags:  cmdline.Declare(flagsWith(option.Measure)),
 		Action: runJob,
 	}

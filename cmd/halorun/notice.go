@@ -22,13 +22,13 @@ func parseNotice(c *cli.Context, o *runOptions) (fleetStarter, error) {
 		return nil, wrongFlag("notice-url", ": %v", err)
 	}
 	o.Launch.NoticeURL, o.InProcess = url, false
-	o.keepAllTiles()
+	o.recordEachTile()
 	return nil, nil
 }
 
-// keepAllTiles prepares a job whose machines may be taken away. Ranks do not keep the tiles that they have
+// recordEachTile prepares a job whose machines may be taken away. Ranks do not keep the tiles that they have
 // delivered, so they cannot record them after a warning.
-func (o *runOptions) keepAllTiles() {
+func (o *runOptions) recordEachTile() {
 	if o.Checkpoint.Mode == checkpoint.Auto {
 		o.Checkpoint.Mode, o.Checkpoint.Every = checkpoint.Every, noticeSyncs
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"halorun/cmd/halorun/cmdline"
-	"halorun/cmd/internal/convert"
 	"halorun/internal/option"
 	"halorun/internal/readable"
 	"halorun/kernels"
@@ -57,9 +56,8 @@ func searchOps(c *cli.Context, name string, err error) error {
 	if first == "" || misspelled || strings.Contains(name, ":") {
 		return err
 	}
-	first = strings.ReplaceAll(strings.Join(strings.Fields(first), " "), " halorun run ", "; halorun run ")
 	return usage("%q is not an operation; 'halorun help %s' has all answers, and the first is: %s",
-		kernels.Brief(query), strings.Join(wordsOf(query), " "), strings.Replace(first, ":;", ":", 1))
+		kernels.Brief(query), strings.Join(wordsOf(query), " "), strings.Join(strings.Fields(first), " "))
 }
 
 // operation returns the operation with the given name or alias.
@@ -120,28 +118,13 @@ func explainOperation(_ *cli.App, name string) string {
 		s.Linef("")
 		t := readable.Table{Header: []string{"PARAMETER", "DEFAULT", "MEANING"}}
 		for _, p := range d.Params {
-			value, remark := convertDefault(d.Name, p)
-			t.Add(p.Name, value, p.Describe()+remark)
+			t.Add(p.Name, p.DefaultText(), p.Describe())
 		}
 		_ = t.Write(&s) // a Screen cannot fail
 	}
 	s.Linef("\nborder: %s\nexample:\n  %s", d.Border, exampleOf(d))
 	writeRules(&s, "operation", d.Name)
 	return s.String()
-}
-
-// convertDefault returns the default that convert gives a parameter, and a remark if run has another.
-func convertDefault(op string, p kernels.Param) (value, remark string) {
-	for _, c := range convert.Params {
-		if c.Op != op || c.Name != p.Name {
-			continue
-		}
-		if c.Beside != "" {
-			return p.DefaultText(), fmt.Sprintf(" (with %s, the default is %s, except in halorun run)", c.Beside, c.Value)
-		}
-		return c.Value, " (default of halorun run: " + p.DefaultText() + ")"
-	}
-	return p.DefaultText(), ""
 }
 
 // exampleOf returns a command that applies an operation.

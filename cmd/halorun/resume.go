@@ -16,6 +16,7 @@ import (
 	"halorun/internal/pythonenv"
 	"halorun/internal/storage"
 	"halorun/job"
+	"halorun/job/migrations"
 	"halorun/kernels"
 	"halorun/launcher/engine"
 	"halorun/launcher/jobs"
@@ -30,7 +31,7 @@ func resumeCommand() *cli.Command {
 	}
 	return &cli.Command{
 		Name: "resume", Usage: "continue an unfinished job", ArgsUsage: "JOB",
-		Description: "'halorun jobs' lists all JOBs. All flags of 'halorun run' are allowed, or those of 'halorun measure' or 'halorun index' for their jobs; flags that are not given keep the job's values.",
+		Description: "'halorun jobs' lists all JOBs. All flags of 'halorun convert' are allowed, or those of 'halorun measure' or 'halorun index' for their jobs; flags that are not given keep the job's values.",
 		Flags:       cmdline.Declare(withOwn(flags, timeout)),
 		Action: onCluster(func(c *cli.Context) error {
 			if c.NArg() != 1 {
@@ -85,10 +86,7 @@ func resumeCommand() *cli.Command {
 // resumed returns the command line that continues job j with the flags in given. granted says that
 // an engine provides the hosts.
 func resumed(j *jobs.Job, given map[string][]string, granted bool) []string {
-	flags := maps.Clone(j.Flags)
-	if flags == nil {
-		flags = make(map[string][]string)
-	}
+	flags := migrations.Flags(j)
 	if flags["host"] != nil || flags["hostfile"] != nil {
 		delete(flags, "cluster") // it had no effect
 	} else if flags["cluster"] != nil && flags["cluster"][0] != engine.Off {
@@ -109,7 +107,7 @@ func resumed(j *jobs.Job, given map[string][]string, granted bool) []string {
 	if slices.Equal(flags["timeout"], []string{"0s"}) {
 		delete(flags, "timeout")
 	}
-	command, files := "run", []string{"--", j.Input, j.Output}
+	command, files := "convert", []string{"--", j.Input, j.Output}
 	if j.Index {
 		command = "index"
 	} else if isMeasuring(j) {

@@ -38,18 +38,30 @@ import (
 
 const maxRanks = roster.MaxRanks
 
-func runCommand() *cli.Command {
+func convertCommand() *cli.Command {
 	return &cli.Command{
-		Name:        "run",
-		Usage:       "the same as convert, but with 8 bits and OpenCV's defaults",
-		ArgsUsage:   "INPUT OUTPUT [OP...]",
-		Description: "'halorun help convert' explains the arguments, and lists the defaults that differ.",
-		Flags:       cmdline.Declare(runFlags()),
-		Action:      runJob,
+		Name: "convert", ArgsUsage: "INPUT OUTPUT [OP...]",
+		Usage: "change images or their format, keeping what OUTPUT can hold",
+		Description: "INPUT and OUTPUT are files, or - for stdin and stdout. OP is name, name:value or name:key=value,key=value; 'halorun ops' " +
+			"lists all operations. They are applied from left to right. Without an OP, the image is only converted to OUTPUT's format. " +
+			"The file OUTPUT appears only when it is complete. Flags may stand anywhere.\n\n" +
+			"Both may be URLs: az://CONTAINER/PATH or s3://BUCKET/KEY, and INPUT also http:// or https://.\n\n" +
+			"INPUT may also be a folder, a quoted pattern such as 'photos/*.jpg', @FILE for a list of names, or @- for a list on stdin. " +
+			"OUTPUT is then a folder. Each image appears there when it is complete; OUTPUT/failed.tsv lists the images that failed.\n\n" +
+			"Nothing is lost or spoiled unless you ask for it, or a notice says so.",
+		Flags:  cmdline.Declare(runFlags()),
+		Action: runJob,
 	}
 }
 
-// runJob does halorun convert, run, measure and index.
+// runCommand is convert for those who are used to mpirun.
+func runCommand() *cli.Command {
+	c := convertCommand()
+	c.Name, c.Usage, c.Description = "run", "another name of convert", "'halorun help convert' explains the arguments."
+	return c
+}
+
+// runJob does halorun convert, measure and index.
 func runJob(c *cli.Context) error {
 	o := new(runOptions)
 	readJob := sync.OnceValue(func() error { return o.readJob(c) })
@@ -58,11 +70,7 @@ func runJob(c *cli.Context) error {
 		_ = readJob() // parse gets the error
 	}
 	return onCluster(func(c *cli.Context) error {
-		mistake := cmp.Or(wrongValueOf(c), readJob())
-		if c.Command.Name == "convert" {
-			o.spellOutConvert(c)
-		}
-		o.parse(c, mistake)
+		o.parse(c, cmp.Or(wrongValueOf(c), readJob()))
 		if c.Bool("print-job") {
 			return o.printJob(c)
 		}
@@ -70,7 +78,7 @@ func runJob(c *cli.Context) error {
 	})(c)
 }
 
-// runOptions holds the parsed command line of halorun run, measure or index.
+// runOptions holds the parsed command line of halorun convert, measure or index.
 type runOptions struct {
 	job.Request
 	chain   kernels.Chain // of Ops, once checkOps has accepted them
@@ -107,10 +115,7 @@ func (o *runOptions) parse(c *cli.Context, mistake error) {
 		args: o.args, report: c.String("report"), timeout: c.Duration("timeout"), dryRun: c.Bool("dry-run"), json: c.Bool("json"), answer: c.App.Writer,
 	}
 	o.Origin = originOf(c)
-	switch o.command {
-	case "run":
-		o.AlsoKeeps = ", and so does 'halorun convert'"
-	case "measure":
+	if o.command == "measure" {
 		o.onlyTable = "halorun measure"
 	}
 	mistake = cmp.Or(mistake, o.admit(storesOf(c)))
@@ -221,6 +226,9 @@ func (o *runOptions) checkResults(c *cli.Context) error {
 		}
 	}
 	o.Detections = table.Detections(c.String("qupath"))
+	if format, _ := table.FormatOf(cmp.Or(c.String("table"), o.Output)); format == table.FormatGeoJSON && !o.Measures() {
+		o.Detections = cmp.Or(o.Detections, table.UnlessMap)
+	}
 	if o.OnlyTable() {
 		return o.checkTableOutput()
 	}
@@ -381,13 +389,10 @@ func (o *runOptions) parseJob(c *cli.Context) (err error) {
 		return err
 	}
 
-	// The place of OUTPUT may decide its format, and the format decides about alpha.
+	// The place of OUTPUT may decide its format.
 	if o.Output != "" && !o.index && !o.OnlyTable() && !c.Bool("print-job") {
 		o.Wording = asFlag
 		o.Parent, o.Format = o.FindParent(c.Context)
-	}
-	if c.IsSet("keep-alpha") && !c.Bool("keep-alpha") {
-		o.DropAlpha(o.Output)
 	}
 
 	// Where it is computed, and with what.
@@ -436,7 +441,7 @@ func (o *runOptions) applyGrant(c *cli.Context) {
 		o.granted = o.Memory > 0
 	}
 	if !c.IsSet("checkpoint") {
-		o.keepAllTiles()
+		o.recordEachTile()
 	}
 }
 

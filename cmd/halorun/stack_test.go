@@ -125,7 +125,7 @@ func TestStackRefusals(t *testing.T) {
 	run("run --page all part.tif a.zarr", exitInput, "other files")
 	run("run in.tif a.dzi", exitInput, "Deep Zoom holds one")
 	run("run -n 1 in.tif a.zarr", 0, "halorun: in.tif: description dropped")
-	run("run a.zarr a.ome.tif", exitInput, "--keep-all")
+	run("run a.zarr a.ome.tif", 0, "")
 
 	e.run("run", "-n", "1", "--inject", "kill:at=rename", "a.zarr", "b.zarr")
 	list, _ := jobs.List(filepath.Join(e.state, "halorun", "jobs"))

@@ -60,11 +60,9 @@ func newSurveyor(c *cli.Context) (s *surveyor, stop func(), err error) {
 	}
 	s.hostOptions.printNotice(s.Log)
 	s.Read.Depth, s.Read.Nodata, s.Read.Strip = raster.DepthKeep, cmp.Or(s.Read.Nodata, raster.NodataFile), true
-	s.Read.Strict = c.String("table") != "" // a row has no place for a notice about damage
 	namesStack := s.Read.Along != "" || s.Read.Axes != "" || s.Read.Series > 0
-	if len(s.Read.Bands) > 0 && c.String("page") == "" {
-		s.KeepAll = "true" // so that the bands may be channels
-	}
+	choosesChannels := s.Read.NamesBands() || (len(s.Read.Bands) > 0 && c.String("page") == "")
+	s.ChannelPages, s.ChannelsAreColours = !choosesChannels && !namesStack && s.Read.Reader == nil, true
 	if c.String("page") == recipe.AllPages || s.Read.LastPage > 0 || namesStack && s.Read.Page == 0 {
 		s.Read.Planes = raster.AllPlanes
 	} else {
@@ -83,12 +81,12 @@ func (s *surveyor) measure(name string, d *raster.Description, compute func(runO
 	switch {
 	case len(o.Read.Bands) > 0:
 	case d.Palette: // its indexes
-		o.Read.Bands, o.KeepAll = []int{1}, "false" // band 1 of each channel, not channel 1
+		o.Read.Bands, o.ChannelPages = []int{1}, true // band 1 of each channel, not channel 1
 	case d.Alpha && o.Read.Nodata == raster.NodataAlpha: // it only says which pixels count
 	case d.Alpha:
 		o.Read.Alpha = raster.AlphaKeep
 	case d.Bands == 4 && d.Format == "tiff": // CMYK would become RGB
-		o.Read.Bands, o.KeepAll = []int{1, 2, 3, 4}, "false"
+		o.Read.Bands, o.ChannelPages = []int{1, 2, 3, 4}, true
 	}
 	b, err := compute(o)
 	if err != nil {

@@ -108,17 +108,17 @@ func TestProject(t *testing.T) {
 	t.Chdir(t.TempDir())
 	writeHyperstack(t, "in.tif", 3, 67)
 	for method, first := range map[string]uint16{"max": 1400, "mean": 1167, "median": 1100} {
-		got := dtype.View[uint16](outputOf(t, "run -n 2 --page 2 --format raw --project "+method+" in.tif -"))
+		got := dtype.View[uint16](outputOf(t, "run -n 2 --bands 2 --format raw --project "+method+" in.tif -"))
 		if len(got) != 201 || got[0] != first || got[200] != first+200 {
 			t.Errorf("%s: %v, want %d and so on", method, got, first)
 		}
 	}
 	outputOf(t, "run --project max in.tif channels.tif")
-	if got := dtype.View[uint16](outputOf(t, "run --page 2 --depth keep --format raw channels.tif -")); got[0] != 1400 {
+	if got := dtype.View[uint16](outputOf(t, "run --bands 2 --format raw channels.tif -")); got[0] != 1400 {
 		t.Errorf("the second channel begins with %d", got[0])
 	}
 	c := harness.Command(t, "run", "--project", "max", "in.tif", "out.png")
-	if err := c.Run(); err == nil || !strings.Contains(fmt.Sprint(c.Stderr), "--page") {
+	if err := c.Run(); err == nil || !strings.Contains(fmt.Sprint(c.Stderr), "--bands") {
 		t.Errorf("two channels into a PNG: %v", err)
 	}
 }
@@ -146,12 +146,12 @@ func TestProjectAsOperation(t *testing.T) {
 func TestScaleAuto(t *testing.T) {
 	t.Chdir(t.TempDir())
 	writeHyperstack(t, "in.tif", 3, 67)
-	want := outputOf(t, "run --page 2 --scale 1001,1199 --format raw in.tif -")
-	if got := outputOf(t, "run -n 2 --page 2 --scale auto --format raw in.tif -"); !slices.Equal(got, want) {
+	want := outputOf(t, "run --page 1 --bands 2 --scale 1001,1199 --format raw in.tif -")
+	if got := outputOf(t, "run -n 2 --page 1 --bands 2 --scale auto --format raw in.tif -"); !slices.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)
 	}
-	outputOf(t, "run --page all --scale auto --format raw --output-name {page}.raw in.tif pages/")
-	if got, err := os.ReadFile("pages/2.raw"); !slices.Equal(got, want) {
+	outputOf(t, "run --page all --bands 2 --scale auto --format raw --output-name {page}.raw in.tif pages/")
+	if got, err := os.ReadFile("pages/1.raw"); !slices.Equal(got, want) {
 		t.Errorf("in a folder: %v, %v; want %v", got, err, want)
 	}
 }

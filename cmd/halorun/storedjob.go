@@ -68,7 +68,7 @@ func prepareStoredCode(j *jobs.Job, shared bool, args []string) error {
 	}
 	if j.Dir != "" {
 		if err := os.Chdir(j.Dir); err != nil {
-			return usage("job %s: its code ran in a directory that is unavailable: %v; repeat its 'halorun run' command with --resume", j.ID, err)
+			return usage("job %s: its code ran in a directory that is unavailable: %v; repeat its 'halorun convert' command with --resume", j.ID, err)
 		}
 	}
 	return nil

@@ -60,7 +60,7 @@ func (o *runOptions) parseOnlyTable(c *cli.Context) error {
 	if o.onlyTable == "" {
 		return nil
 	}
-	given := func(name string) bool { return forThisJob(c, name) && !o.IsAuto(name) }
+	given := func(name string) bool { return forThisJob(c, name) && !strings.EqualFold(c.String(name), recipe.Auto) }
 	if o.Table != "" && given("table") {
 		return wrongFlag("table", " does not work with %s, which makes OUTPUT the table; leave it out", o.onlyTable)
 	}

@@ -28,7 +28,7 @@ import (
 func viewCommand() *cli.Command {
 	return &cli.Command{
 		Name: "view", Usage: "show an image of any size and its labels in a browser", ArgsUsage: "IMAGE [LABELS...]",
-		Description: "Prints a URL on this machine, and shows IMAGE there until ^C. IMAGE is any image that 'halorun run' reads, also at a URL; - is stdin. " +
+		Description: "Prints a URL on this machine, and shows IMAGE there until ^C. IMAGE is any image that 'halorun convert' reads, also at a URL; - is stdin. " +
 			"A pyramid appears at once. Another large image is first read for an overview, which takes temporary files.\n\n" +
 			"Each of LABELS is a layer of outlines or fills, aligned with IMAGE as with --with. Without LABELS, an OME-Zarr shows its own. " +
 			"The page has channels with colours and ranges, and sliders for z and t. --page, --bands and --scale choose the first view; the URL keeps later ones.",
@@ -87,7 +87,7 @@ func parseView(c *cli.Context) (s *serveOptions, shown tiles.Config, err error) 
 	if err := parseRecipe(c, &r); err != nil {
 		return nil, shown, err
 	}
-	r.Read.Spare = folder.SpareMemory()
+	r.Read.Spare, r.Read.Salvage = folder.SpareMemory(), true // it shows what is left, and says so
 	shown = tiles.Config{Read: r.Read, Disk: s.config.Limits.Previews, Scratch: scratch.In(c.String("scratch-dir")), Log: s.log, Wording: asFlag}
 	if shown.Memory, err = parseSize("memory", c.String("memory")); err == nil && shown.Memory < leastViewMemory {
 		err = wrongFlag("memory", ": view needs at least %d MiB", leastViewMemory>>20)

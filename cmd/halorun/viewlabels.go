@@ -35,7 +35,7 @@ func openLayer(ctx context.Context, stores *cloud.Access, image *tiles.Image, na
 	}
 	c := image.Config
 	c.File, c.Name, c.Memory = in.Image(ctx).Object, in.Name, memory
-	c.Read = raster.Options{MaxPixels: c.Read.MaxPixels, Spare: c.Read.Spare, Strict: c.Read.Strict}
+	c.Read = raster.Options{MaxPixels: c.Read.MaxPixels, Spare: c.Read.Spare, Strict: c.Read.Strict, Salvage: c.Read.Salvage}
 	l, err := image.OpenLabels(ctx, c)
 	if err != nil && image.Read.Axes != "" { // an array of labels names no axes either
 		c.Read.Axes = strings.ReplaceAll(image.Read.Axes, "c", "")

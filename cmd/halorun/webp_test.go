@@ -21,7 +21,7 @@ func TestPinnedWebP(t *testing.T) {
 		flags     []string
 		out, want string
 	}{
-		{[]string{"-n", "1"}, file, "e1d4d1d7bf9595bb"},
+		{[]string{"-n", "1", "--quality", "95"}, file, "e1d4d1d7bf9595bb"},
 		{[]string{"-n", "2", "--compression", "lossless"}, "-", "1dcf0d5e8c266f7d"},
 	} {
 		run := exec.Command(program, append(append([]string{"run", "--format", "webp"}, c.flags...), in, c.out, "invert")...)

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"halorun/cmd/halorun/cmdline"
-	"halorun/cmd/internal/convert"
 	"halorun/cmd/tests/harness"
 	"halorun/internal/spelling"
 	"halorun/internal/testutil/testfacts"
@@ -103,14 +102,6 @@ func TestAdviceForOtherPrograms(t *testing.T) {
 	} {
 		if got, err := answer("help " + query); err != nil || !strings.Contains(got, fact) {
 			t.Errorf("help %s: %v, want %s in\n%s", query, err, fact, got)
-		}
-	}
-}
-
-func TestHelpOfConvertHasItsDefaults(t *testing.T) {
-	for _, f := range cmdline.Flags(convertCommand()) {
-		if want := convert.Flags[f.Name]; f.Kind != cmdline.Switch && !strings.HasPrefix(f.Default, want) {
-			t.Errorf("--%s has the default %q, want %s", f.Name, f.Default, want)
 		}
 	}
 }

@@ -101,9 +101,9 @@ func (m *Metadata) carryChannels(read Image, can Capacity) (notices notice.List)
 		notices.AddDropped("channel colours dropped: only the formats ome-tiff and ome-zarr hold them")
 	case can.Descriptions:
 	case becomeRGB && (named || k.sameBands()):
-		notices.Add(notice.Of("the three channels became red, green and blue, without names").Keeps("format=ome-tiff", "them apart"))
+		notices.Add(notice.Of("the three channels became red, green and blue, without names").Use("format=ome-tiff", "{} keeps them apart"))
 	case named && isTIFF:
-		notices.Add(notice.Of("channel names and colours dropped").Keeps("format=ome-tiff", "the names"))
+		notices.Add(notice.Of("channel names and colours dropped").Use("format=ome-tiff", "{} keeps the names"))
 	case named:
 		notices.AddDropped("channel names and colours dropped: only the formats ome-tiff and ome-zarr hold them")
 	}

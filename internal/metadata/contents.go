@@ -79,7 +79,7 @@ type omeIndex struct {
 	beyond []bool     // by image: planes are listed after the last directory
 	shared bool       // a directory is listed more than once
 
-	keepsSpace bool // descriptions of planes keep all white space, whatever that costs
+	keepsSpace bool // descriptions of planes keep their white space, whatever that costs
 	// around and within find, on first use, the elements that the description of a single plane may
 	// omit: those outside the images, and those inside each image.
 	around func() *omeSurroundings

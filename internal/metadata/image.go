@@ -37,7 +37,7 @@ type Image struct {
 	Nodata    dtype.Nodata   `json:",omitempty"` // such samples are missing
 	OwnNodata []dtype.Nodata `json:",omitempty"` // the file's value for each band; nil unless they differ
 	Mask      MaskUse        `json:",omitempty"`
-	Tag       NodataTag      `json:",omitempty"`
+	Tagged    bool           `json:",omitempty"` // the file names a value for missing samples
 
 	// Place.
 	Place   Affine `json:",omitzero"`
@@ -79,16 +79,6 @@ const (
 	MaskUnused   MaskUse = iota
 	MaskIsNodata         // the pixels that it hides are Nodata
 	MaskIsAlpha          // a format that has masks writes that alpha as a mask again
-)
-
-// NodataTag says whether a file names a value for missing samples.
-type NodataTag int
-
-// The values of NodataTag.
-const (
-	Untagged NodataTag = iota
-	Tagged
-	Unheeded // the value counts only if the user asks for it
 )
 
 // Bounds returns the rectangle of all pixels.

@@ -24,7 +24,7 @@ func (m Metadata) LosesNoData() bool {
 }
 
 // NoDataOf returns the value for missing samples that a file gives as a text, whose nearest float64 is v. Integers
-// keep all digits.
+// lose no digit.
 func NoDataOf(text string, v float64) dtype.Nodata {
 	if isLongInteger(text, v) {
 		return dtype.Nodata(text)

@@ -49,8 +49,6 @@ type Notice struct {
 	// Items has the lines that the beginning of Fact enumerates, or is "".
 	Items  string `json:",omitempty"`
 	Remedy Remedy `json:",omitzero"`
-	// Keeping is set if option keep-all prevents the loss. Its Option prevents only this one.
-	Keeping Remedy `json:",omitzero"`
 }
 
 // Remedy is what the user can do.
@@ -115,29 +113,19 @@ func (n Notice) Use(option string, words Text) Notice {
 // Advise returns the notice with a remedy that is not an option.
 func (n Notice) Advise(words Text) Notice { return n.Use("", words) }
 
-// Keeps marks the notice as a loss that either option keep-all or the given option prevents. what
-// completes the sentence "… keeps".
-func (n Notice) Keeps(option, what string) Notice {
-	n.Keeping = Remedy{Option: option, Words: "option keep-all or {} keeps " + Quote(what)}
-	return n
-}
-
 // InvitesRepeat reports whether the user may want to run the job again, with another option or parameter.
 func (n Notice) InvitesRepeat() bool {
-	return n.Kind == Operation || n.Keeping.Option != "" || (n.Remedy.Option != "" && n.Remedy.Words != "")
+	return n.Kind == Operation || (n.Remedy.Option != "" && n.Remedy.Words != "")
 }
 
 func (n Notice) String() string { return n.Words().String() }
 
-// Words returns the fact and the remedies.
+// Words returns the fact and the remedy.
 func (n Notice) Words() Text {
-	text := n.Fact
-	for _, r := range []Remedy{n.Remedy, n.Keeping} {
-		if r.Words != "" {
-			text += "; " + r.text()
-		}
+	if n.Remedy.Words == "" {
+		return n.Fact
 	}
-	return text
+	return n.Fact + "; " + n.Remedy.text()
 }
 
 // List has notices in the order in which they are shown.
@@ -186,34 +174,13 @@ func (l List) Without(kinds ...Kind) List {
 	return slices.DeleteFunc(slices.Clone(l), func(n Notice) bool { return slices.Contains(kinds, n.Kind) })
 }
 
-// Lines returns the texts of Merged.
+// Lines returns the texts of the notices.
 func (l List) Lines() []string { return l.In(Neutral) }
 
 // In is Lines in a wording.
 func (l List) In(w Wording) (lines []string) {
-	for _, n := range l.Merged() {
+	for _, n := range l {
 		lines = append(lines, n.Words().In(w))
 	}
 	return lines
-}
-
-// Merged returns a copy in which all losses that option keep-all prevents share the notice of the first.
-func (l List) Merged() (merged List) {
-	var facts []string
-	first := -1
-	for _, n := range l {
-		switch {
-		case n.Keeping.Option == "":
-			merged.Add(n)
-		case first < 0:
-			first, facts = len(merged), []string{string(n.Fact)}
-			merged.Add(n)
-		default:
-			if !slices.Contains(facts, string(n.Fact)) {
-				facts = append(facts, string(n.Fact))
-			}
-			merged[first] = Notice{Fact: Text(strings.Join(facts, "; ")), Keeping: Remedy{Option: "keep-all", Words: "{} keeps all of this"}}
-		}
-	}
-	return merged
 }

@@ -8,8 +8,8 @@ import (
 )
 
 func TestLines(t *testing.T) {
-	depth := notice.Of("depth; bits").Use("scale", "use {}").Keeps("depth=keep", "it")
-	alpha := notice.AlphaDropped.Of("alpha").Keeps("keep-alpha", "it")
+	depth := notice.Of("depth; bits").Use("scale", "use {}")
+	alpha := notice.AlphaDropped.Of("alpha").Use("keep-alpha", "{} keeps it")
 	other := notice.Of("%s", "a {} b").Use("page=2", "try {}").Advise("or not")
 	for _, c := range []struct {
 		list notice.List
@@ -17,8 +17,8 @@ func TestLines(t *testing.T) {
 	}{
 		{nil, nil},
 		{notice.List{other}, []string{"a {} b; try option page=2; or not"}},
-		{notice.List{depth}, []string{"depth; bits; use option scale; option keep-all or option depth=keep keeps it"}},
-		{notice.List{depth, other, alpha, depth}, []string{"depth; bits; alpha; option keep-all keeps all of this", other.String()}},
+		{notice.List{depth}, []string{"depth; bits; use option scale"}},
+		{notice.List{other, alpha}, []string{other.String(), "alpha; option keep-alpha keeps it"}},
 		{notice.List{alpha, other}.Without(notice.AlphaDropped), []string{other.String()}},
 		{notice.List{alpha}.About("a.tif: ").Without(notice.AlphaDropped), []string{"a.tif: " + alpha.String()}},
 	} {

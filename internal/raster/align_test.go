@@ -35,7 +35,7 @@ func alignedFrom(t *testing.T, path string, on view.Grid, a view.Alignment) *Rea
 		if err != nil {
 			return nil, err
 		}
-		r := opened(t)(Open(f, path, Options{Request: Request{MaxPixels: 1 << 40, Copy: source.Copy{Level: level}, Depth: DepthKeep, Alpha: AlphaKeep, Policy: samples.Policy{Alpha: samples.KeepAlpha, Missing: samples.HeedAll, Palette: samples.KeepIndexes, KeepsAll: true}}}))
+		r := opened(t)(Open(f, path, Options{Request: Request{MaxPixels: 1 << 40, Copy: source.Copy{Level: level}, Depth: DepthKeep, Alpha: AlphaKeep, Policy: samples.Policy{Alpha: samples.KeepAlpha, Missing: samples.HeedAll, Palette: samples.KeepIndexes}}}))
 		return r.source, nil
 	}
 	r, err := a.Onto(on)

@@ -28,16 +28,10 @@ func (o Options) CheckAlpha(format string) error {
 }
 
 // explainAlpha adds to notices about dropped alpha what the user can do.
-func (o Options) explainAlpha(notices notice.List) {
+func explainAlpha(notices notice.List) {
 	for i, n := range notices {
-		switch {
-		case n.Kind != notice.AlphaDropped:
-		case o.Policy.Alpha == samples.NoAlpha || o.Policy.Alpha == samples.AlphaForCaller:
+		if n.Kind == notice.AlphaDropped {
 			notices[i] = n.Use("background=white", "{} fills them")
-		case o.Alpha == "" && !o.GreyOrRGB:
-			notices[i] = n.Use("background=white", "{} fills them").Keeps("keep-alpha", "them transparent")
-		default:
-			notices[i] = n.Use("keep-alpha", "use {}, or fill them with option background=white")
 		}
 	}
 }

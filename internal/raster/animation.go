@@ -22,8 +22,9 @@ type Animation struct {
 		Player() func(frame int) (func(dst []byte, y int), error)
 	}
 
-	mu   sync.Mutex
-	idle []player // sorted by frame
+	unasked bool // Options.Animates has chosen the frames
+	mu      sync.Mutex
+	idle    []player // sorted by frame
 }
 
 // player is a canvas that shows a frame.
@@ -41,15 +42,29 @@ func (f File) animation(o Options) (source.Planes, error) {
 	if len(a.Timing.Delays) == 1 {
 		return OnePlane{f, o}, nil
 	}
-	a.file = f
+	a.file, a.unasked = f, o.Animates
 	a.Arrangement = Arrangement{Count: len(a.Timing.Delays), Alike: true, Series: []metadata.Series{{Planes: a.Timing.Planes()}}}
 	return a, o.check(f.Format)
+}
+
+// WithFrames returns the options for a file: those that Animate take all frames of an animation.
+func (f File) WithFrames(o Options) Options {
+	if !o.Animates || f.Reads.Pages.Frames == nil {
+		return o
+	}
+	if frames, err := f.Reads.Pages.Count(f.Content, 0); err == nil && frames > 1 { // reading reports the error
+		o.Planes, o.Whole = AllPlanes, true
+	}
+	return o
 }
 
 // Open implements source.Planes.
 func (a *Animation) Open(frame int, o Request) (source.Source, error) {
 	h := a.Header()
 	h.Notices = slices.Clone(h.Notices)
+	if a.unasked {
+		h.Corrections = append(h.Corrections, "all frames")
+	}
 	h.SetStream(a.Codec.Memory(), func(source.Budget) (source.Stream, error) {
 		p := a.take(frame)
 		row, err := p.draw(frame)

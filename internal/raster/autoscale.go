@@ -74,7 +74,7 @@ func measureScale(f storage.File, name string, o Options) (*Scale, notice.List, 
 	n := notice.Hint.Of("option scale=auto chose %v: %s", &scale, why)
 	if first.Kind == metadata.Measurements || first.NotRGB {
 		n.Fact += " of all bands together"
-		n = n.Use("keep-all", "instead, autocontrast:each-band=true with {} stretches each")
+		n = n.Advise("instead, autocontrast:each-band=true stretches each")
 	}
 	return &scale, notice.List{n}, nil
 }

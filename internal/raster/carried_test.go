@@ -51,8 +51,6 @@ func TestResultKeepsWhatStillHolds(t *testing.T) {
 		"a.nii":       tinyScan{samples: "1", labels: true},
 	}.store(t)
 	tiled := func(o *Output, _ *Info) { o.Block = 16 }
-	oldRules := func(o *Output, _ *Info) { o.KeepsAll = false }
-	oldTiles := func(o *Output, _ *Info) { o.KeepsAll, o.Block = false, 16 }
 	stacked := func(o *Output, _ *Info) { o.Stacked = true }
 	printed := func(o *Output, _ *Info) { o.DPI = metadata.Resolution{X: 300, Y: 300, Unit: metadata.Inch} }
 	forScreen := func(_ *Output, in *Info) { in.Intensities = true }
@@ -68,11 +66,9 @@ func TestResultKeepsWhatStillHolds(t *testing.T) {
 	cases := []carryCase{
 		{of: "1000.pgm", format: "pgm", corrections: white, states: "white=1000"},
 		{of: "1000.pgm", format: "pgm", computed: true, notices: "scale=0,1000", states: "white=0"},
-		{of: "1000.pgm", format: "pgm", change: oldRules, notices: "scale=0,1000", states: "white=0"},
 		{of: "1000.pgm", format: "pgm", change: func(o *Output, _ *Info) { o.Type = dtype.Uint8 }, states: "white=0"},
 		{of: "1000.pgm", format: "tiff", notices: "scale=0,1000", corrections: white, states: "white=1000"},
 		{of: "1000.pgm", format: "png", notices: "scale=0,1000", states: "white=0"},
-		{of: "a.pgm", format: "pgm", change: func(o *Output, in *Info) { o.KeepsAll, in.White = false, 15 }, states: "white=0"},
 
 		{of: "palette.tif", format: "png", states: "palette=true"},
 		{of: "palette.tif", format: "ome-zarr", notices: "OME-Zarr depth=8", states: "palette=false filter=nearest"},
@@ -90,8 +86,6 @@ func TestResultKeepsWhatStillHolds(t *testing.T) {
 		{of: "masked.tif nodata=file", format: "tiff", change: func(o *Output, _ *Info) { o.Nodata = "" }, states: "mask=false"},
 
 		{of: "three.tif", format: "tiff", states: "not-rgb=true"},
-		{of: "three.tif", format: "tiff", change: oldRules, states: "not-rgb=false"},
-		{of: "three.tif", format: "tiff", change: oldTiles, states: "not-rgb=true"},
 		{of: "five.tif", format: "tiff", corrections: bands, states: "not-rgb=true"},
 		{of: "five.tif", format: "tiff", change: infrared, corrections: bands + "; roles of bands"},
 		{of: "five.tif", format: "npy", notices: "RGB"},
@@ -121,7 +115,7 @@ func TestResultKeepsWhatStillHolds(t *testing.T) {
 		names, options := parseReading(t, s, c.of)
 		in := opened(t)(openImage(t.Context(), s, s, names, options)).Info()
 		o := outputOf(in.Width, in.Height, in.Channels, c.format, 90)
-		o.Type, o.Alpha, o.Nodata, o.KeepsAll = in.Type, in.Alpha, in.Nodata, true
+		o.Type, o.Alpha, o.Nodata = in.Type, in.Alpha, in.Nodata
 		if c.change != nil {
 			c.change(&o, &in)
 		}

@@ -23,7 +23,7 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) notice.List 
 	}
 	o.Corrections = nil
 	o.carryFineness(in, p)
-	o.Kind, o.Tag = in.Kind, in.Tag
+	o.Kind, o.Tagged = in.Kind, in.Tagged
 	o.Mask = metadata.MaskUnused
 	if in.Mask == metadata.MaskIsNodata && o.Nodata != "" || in.Mask == metadata.MaskIsAlpha && o.Alpha {
 		o.Mask = in.Mask
@@ -69,7 +69,7 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) notice.List 
 	var lost notice.List
 	_, m.Texts = metadata.CutLegend(m.Texts)
 	o.Meta, lost = o.carryRest(in, m, colours)
-	lost = slices.Concat(lost, o.rules().Finish(o), o.carryLegend(in, changed), o.markLabels(in))
+	lost = slices.Concat(lost, o.rules().Finish(o), o.carryLegend(in, changed), o.markLabels())
 	return slices.Concat(outdated, ofNodata, ofPlace, ofBands, ofDescriptions, ofDPI, ofPalette, lost)
 }
 
@@ -109,16 +109,12 @@ func (o *Output) carryRest(in Info, m metadata.Metadata, colours int) (_ metadat
 }
 
 // staysNotRGB reports whether the result's bands are marked as not being red, green and blue. The
-// input's mark stays if no operation has mixed the bands, or if there are more than three. With
-// KeepsAll or with channels from pages, three or more bands of measurements always get the mark.
-// Other jobs keep it only in tiled files, as earlier versions did.
+// input's mark stays if no operation has mixed the bands, or if there are more than three. Three
+// or more bands of measurements always get the mark.
 func (o Output) staysNotRGB(in Info, changed bool) bool {
 	bands := in.Meta.Derivation.Bands
 	unmixed := !changed || len(bands) > 0 && bands[0].From >= 0
-	if o.KeepsAll || in.Banded {
-		return o.Colours() >= 3 && (in.Kind == metadata.Measurements || in.NotRGB && (unmixed || o.Colours() > 3))
-	}
-	return in.NotRGB && (o.Colours() > 3 || unmixed && o.Channels == in.Channels) && o.Tiled()
+	return o.Colours() >= 3 && (in.Kind == metadata.Measurements || in.NotRGB && (unmixed || o.Colours() > 3))
 }
 
 // carryNodata returns the metadata of the input, with its value for missing samples only if that still holds.
@@ -135,15 +131,7 @@ func (o *Output) carryNodata(in Info, changed bool) (m metadata.Metadata, notice
 	if (m.KeepsNoData() || !changed) && o.Writes().Meta.Geo > 0 {
 		o.Corrections = append(o.Corrections, "nodata")
 	}
-	m, notices = m.Changed()
-	switch {
-	case len(notices) == 0 || in.Tag != metadata.Unheeded:
-	case o.marksMissing():
-		notices[0] = notices[0].Keeps("nodata=file", "such samples missing")
-	default:
-		notices[0] = notices[0].Use("nodata=file", "{} keeps such samples out of the operations")
-	}
-	return m, notices
+	return m.Changed()
 }
 
 // carryPlace returns m with the place and the axes of the result.
@@ -255,12 +243,12 @@ func (o Output) capacity(m metadata.Metadata) metadata.Capacity {
 	can := o.Writes().Meta
 	inPlane := o.Stacked && !o.isLone() && o.Channels == 1 && m.IsPlane() // the description of the stack has the name
 	can.Channels = can.Channels || o.BandPages || inPlane && o.From != nil
-	can.Descriptions = o.KeepsAll && can.Geo > 0 && !can.Channels && !inPlane
+	can.Descriptions = can.Geo > 0 && !can.Channels && !inPlane
 	return can
 }
 
 // markLabels puts the mark of labels into Meta, or returns a notice.
-func (o *Output) markLabels(in Info) (notices notice.List) {
+func (o *Output) markLabels() (notices notice.List) {
 	if o.Kind != metadata.Labels {
 		return nil
 	}
@@ -270,7 +258,7 @@ func (o *Output) markLabels(in Info) (notices notice.List) {
 	case marked && o.Meta.MarksLabels():
 		o.Corrections = append(o.Corrections, "mark of labels")
 	case Named(o.Format).Scan: // its header has the mark
-	case !marked && (o.KeepsAll || in.Classes): // the caller sets Classes if INPUT has the mark
+	case !marked:
 		return notice.List{notice.Dropped.Of("the mark of labels dropped: %s cannot hold it, so later jobs may average them", Named(o.Format).Title)}
 	}
 	return nil

@@ -6,7 +6,6 @@ import (
 
 	"halorun/internal/metadata"
 	"halorun/internal/notice"
-	"halorun/kernels/dtype"
 )
 
 // LeadingRole returns metadata.Red if the result has RGB and further bands, metadata.Cyan if it begins with CMYK, and otherwise "".
@@ -48,9 +47,7 @@ func (o *Output) carryWhite(in Info, changed bool) (notices notice.List) {
 	switch {
 	case in.White == 0, o.Type != in.Type:
 		return nil
-	case o.Type == dtype.Uint8 && !o.KeepsAll: // as in OpenCV
-		return nil
-	case o.KeepsAll && !changed && (isLimit || has == WhiteAsHint):
+	case !changed && (isLimit || has == WhiteAsHint):
 		o.White, o.Corrections = in.White, append(o.Corrections, "white of few bits")
 	}
 	// Few viewers heed a hint, but then they did not heed that of the input.

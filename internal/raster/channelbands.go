@@ -2,7 +2,6 @@ package raster
 
 import (
 	"cmp"
-	"math"
 	"slices"
 	"strings"
 
@@ -13,11 +12,8 @@ import (
 )
 
 // Files from microscopes often store each channel as a page. This file decides whether such pages
-// are read as the bands of one plane. They are if a page has fewer bands than Policy.LeastBands,
-// and the pages fit together. With Options.Known, the decision of the first opening holds.
-
-// AllChannels is the value of Policy.LeastBands that always makes channels bands.
-const AllChannels = math.MaxInt
+// are read as the bands of one plane. They are with Policy.JoinsChannels, if the pages fit
+// together. With Options.Known, the decision of the first opening holds.
 
 // withChannels returns the series that the options choose, with their channels as bands. It returns nil if there are
 // no such channels, or if the options leave them as they are stored.
@@ -30,7 +26,7 @@ func (f File) withChannels(o Options) (source.Planes, error) {
 	all.Planes, all.Whole, all.Bands = cmp.Or(o.Planes, MainPlanes), true, nil
 	from, err := f.series(all)
 	if err != nil {
-		if o.Known == nil && (!o.Policy.KeepsAll || o.Page > 0) {
+		if o.Known == nil && o.Page > 0 {
 			return nil, nil // what is left of a damaged image stays readable
 		}
 		return nil, err
@@ -40,7 +36,7 @@ func (f File) withChannels(o Options) (source.Planes, error) {
 	}
 
 	bands := f.ChannelBands(from)
-	if staysPages(from, bands, o) || o.Known == nil && !needsBands(from, bands, all) {
+	if staysPages(from, o) || (o.Known == nil && !bands.Alike && bands.Differs(all.Request)) {
 		return nil, nil
 	}
 	return bands, nil
@@ -48,7 +44,7 @@ func (f File) withChannels(o Options) (source.Planes, error) {
 
 // mayHaveChannelBands is false if the options or the file's header rule it out.
 func (f File) mayHaveChannelBands(o Options) bool {
-	if o.Policy.LeastBands == 0 || strings.Contains(o.Along, "c") || o.Known != nil && !o.Known.Banded {
+	if !o.Policy.JoinsChannels || strings.Contains(o.Along, "c") || o.Known != nil && !o.Known.Banded {
 		return false
 	}
 	return f.isList() || f.Reads.Pages.MayBeChannels != nil && (strings.Contains(o.Axes, "c") || f.Reads.Pages.MayBeChannels(f.Content))
@@ -56,22 +52,8 @@ func (f File) mayHaveChannelBands(o Options) bool {
 
 // staysPages reports whether a job can read the one page that it asks for, but would fail
 // on its bands.
-func staysPages(from source.Planes, bands *view.ChannelBands, o Options) bool {
-	if o.Planes != "" || o.Rearranges() {
-		return false
-	}
-	stated := source.StatedBy(from)
-	choosesInPage := !o.Policy.KeepsAll && len(o.Bands) > 0 && o.Page == 0
-	return stated.Incomplete || (choosesInPage && bands.Count > 1 && stated.OnePage)
-}
-
-// needsBands reports whether a page has too few bands for the job, and the pages of its channels
-// fit together.
-func needsBands(from source.Planes, bands *view.ChannelBands, o Options) bool {
-	if o.Policy.LeastBands < AllChannels && !lacksBands(from, o) {
-		return false
-	}
-	return bands.Alike || !bands.Differs(o.Request)
+func staysPages(from source.Planes, o Options) bool {
+	return o.Planes == "" && !o.Rearranges() && source.StatedBy(from).Incomplete
 }
 
 // ChannelBands returns the view whose bands are pages of the file.
@@ -86,7 +68,7 @@ func (f File) ChannelBands(from source.Planes) *view.ChannelBands {
 
 // HasChannelBands reports whether the options make the pages of a file's channels bands.
 func HasChannelBands(in storage.File, o Options) bool {
-	if o.Policy.LeastBands == 0 {
+	if !o.Policy.JoinsChannels {
 		return false
 	}
 	f, err := Identify(in, o)
@@ -95,15 +77,4 @@ func HasChannelBands(in storage.File, o Options) bool {
 	}
 	from, err := f.withChannels(o)
 	return from != nil || err != nil
-}
-
-// lacksBands reports whether the first plane has fewer bands than Policy.LeastBands.
-func lacksBands(from source.Planes, o Options) bool {
-	o.Needs, o.Bare = nil, true
-	s, err := from.Open(0, o.Unmeasured().Request)
-	if err != nil {
-		return false // reading the plane reports it
-	}
-	defer s.Close()
-	return s.Describe().Colours() < o.Policy.LeastBands
 }

@@ -34,7 +34,7 @@ func (s scene) at(p image.Point, band int) float64 {
 
 // store writes the scene with any order of bands, in any container. marks is its nodata value, or "mask".
 func (s scene) store(t *testing.T, to *linkedFiles, name string, marks dtype.Nodata, random *rand.Rand) {
-	o := Output{Format: "tiff", Compression: []string{"", "lzw"}[random.IntN(2)], Tiling: Tiling{Block: 16 * random.IntN(3)}, KeepsAll: true}
+	o := Output{Format: "tiff", Compression: []string{"", "lzw"}[random.IntN(2)], Tiling: Tiling{Block: 16 * random.IntN(3)}}
 	o.Image = metadata.Image{Width: s.area.Dx(), Height: s.area.Dy(), Channels: 3, Type: dtype.Uint16, Nodata: marks, NotRGB: true}
 	if marks == "mask" {
 		o.Nodata, o.Mask, o.NotRGB = "7", metadata.MaskIsNodata, false
@@ -61,12 +61,12 @@ func (s scene) store(t *testing.T, to *linkedFiles, name string, marks dtype.Nod
 		t.Fatal(err)
 	}
 	delete(to.files, name)
-	for file, content := range convertedToZarr(t, Output{Format: "ome-zarr", Tiling: Tiling{Block: 16}, KeepsAll: true}, in, all).files {
+	for file, content := range convertedToZarr(t, Output{Format: "ome-zarr", Tiling: Tiling{Block: 16}}, in, all).files {
 		to.files[name+file[1:]] = content
 	}
 }
 
-var keepingAll = samples.Policy{Alpha: samples.KeepAlpha, Missing: samples.HeedAll, KeepsAll: true, LeastBands: AllChannels}
+var keepingAll = samples.Policy{Alpha: samples.KeepAlpha, Missing: samples.HeedAll, JoinsChannels: true}
 
 // Scenes with shuffled bands, shifted places, other containers and other marks for holes combine like the plain ones.
 func TestStorageDoesNotMatterInProjections(t *testing.T) {

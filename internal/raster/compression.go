@@ -125,21 +125,18 @@ func (o Output) compressionFits() bool {
 	return c.Name == o.Compression && c.Least <= o.Level && o.Level <= c.Most
 }
 
-// Compressions describes the values of option compression and their defaults, and lists those to complete.
-func Compressions() (syntax, usual string, values []string) {
-	var syntaxes, usuals []string
-	// Consecutive formats with the same text share an entry.
-	add := func(entries []string, title, text string) []string {
-		if last := len(entries) - 1; last >= 0 {
-			if titles, same := strings.CutSuffix(entries[last], ": "+text); same {
-				entries, title = entries[:last], titles+", "+title
-			}
-		}
-		return append(entries, title+": "+text)
-	}
+// Compressions describes the values of option compression, and lists those to complete.
+func Compressions() (syntax string, values []string) {
+	var syntaxes []string
+	var last string
 	for _, f := range Formats() {
-		if len(f.Writes.Compressions) > 0 {
-			syntaxes, usuals = add(syntaxes, f.Title, f.Writes.CompressionSyntax()), add(usuals, f.Title, f.Writes.Usual)
+		if len(f.Writes.Compressions) == 0 {
+			continue
+		}
+		if text := ": " + f.Writes.CompressionSyntax(); text == last { // consecutive formats share an entry
+			syntaxes[len(syntaxes)-1] = strings.TrimSuffix(syntaxes[len(syntaxes)-1], text) + ", " + f.Title + text
+		} else {
+			syntaxes, last = append(syntaxes, f.Title+text), text
 		}
 		for _, c := range f.Writes.Compressions {
 			if !c.Unnamed {
@@ -150,5 +147,5 @@ func Compressions() (syntax, usual string, values []string) {
 			}
 		}
 	}
-	return strings.Join(syntaxes, "; "), strings.Join(usuals, "; "), values
+	return strings.Join(syntaxes, "; "), values
 }

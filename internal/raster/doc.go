@@ -20,8 +20,8 @@
 // A correction is the name of a fix that changed the results for some images. Finished work whose
 // record lacks a correction of its image is done again; see recipe.Revisions.
 //
-// Rows are of Info.Type, interleaved and little-endian. By default, the samples are those that OpenCV 4.6 reads with
-// IMREAD_COLOR, except that grey has one channel. Options.Policy says what else is kept.
+// Rows are of Info.Type, interleaved and little-endian. With the zero Options, they are grey or RGB of 8 bits.
+// Options.Policy says what else is kept.
 //
 // Any number of processes read and write the rows of an uncompressed format at their place in the file, in any order.
 // Strips and tiles are decoded in any order, through a Cache. Other compressed formats are decoded from top to bottom.

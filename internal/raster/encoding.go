@@ -28,6 +28,7 @@ type Encoding struct {
 	OneBitAlpha  bool // a pixel is either transparent or opaque
 	WebMap       bool // INPUT is put on the grid of a zoom level, and missing pixels become transparent
 	Quality      bool // Output.Quality has an effect
+	ForScreens   bool // it cannot hold a profile, and is shown as sRGB
 	UsualQuality int  // 0: DefaultQuality
 	Channels     int  // that every file has; 0: those of the image
 	MaxSide      int  // 0: no limit

@@ -174,7 +174,7 @@ func (f *fileFacts) read(in storage.File, l *fileList, asked Options) (err error
 		return err
 	}
 	o := Options{Geometry: asked.Geometry, StackOptions: StackOptions{Series: cmp.Or(f.match.Series, asked.Series)}, Reader: asked.Reader, FormOptions: FormOptions{Units: asked.Units}, Request: Request{
-		MaxPixels: asked.MaxPixels, Axes: asked.Axes, Copy: source.Copy{Level: max(0, asked.Level)}, Strict: asked.Strict, Depth: DepthKeep, Bands: asked.Bands,
+		MaxPixels: asked.MaxPixels, Axes: asked.Axes, Copy: source.Copy{Level: max(0, asked.Level)}, Strict: asked.Strict, Salvage: asked.Salvage, Depth: DepthKeep, Bands: asked.Bands,
 		Policy: samples.Policy{Alpha: samples.KeepAlpha, Missing: samples.HeedAll, Palette: samples.KeepIndexes},
 	}}
 	if f.match.Warp != nil {
@@ -311,7 +311,7 @@ func (f *fileFacts) compare(first *fileFacts, name, firstName string, grid view.
 	case areMaps, o.Grid != "" && f.turned == 1:
 		return source.InFile(name, f.placeOn(grid))
 	case o.Grid != "":
-		return option.Errorf("grid", ": %s is stored with orientation %d; turn the files upright first, with 'halorun run'", name, f.turned)
+		return option.Errorf("grid", ": %s is stored with orientation %d; turn the files upright first, with 'halorun convert'", name, f.turned)
 	}
 	return fmt.Errorf("%s lies in another place than %s: it has %s instead of %s; %s", name, firstName, own, other, align)
 }

@@ -7,8 +7,10 @@ import (
 	"image/png"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
+	"halorun/internal/colour"
 	"halorun/internal/storage/local"
 )
 
@@ -54,12 +56,26 @@ func (f fixture) expected(t testing.TB) *pixels {
 	return p
 }
 
+// storedBits has the bits of red, green and blue that OpenCV does not leave 0. Halorun stretches them to white.
+var storedBits = map[string][3]byte{"rgb555.bmp": {0xf8, 0xf8, 0xf8}, "rgb565.bmp": {0xf8, 0xfc, 0xf8}}
+
 func TestReadsWhatOpenCVReads(t *testing.T) {
 	for _, f := range fixtures(t) {
 		t.Run(f.Image, func(t *testing.T) {
 			want := f.expected(t)
-			r := openFile(t, f.path())
-			got := readAll(t, r)
+			o := Request{MaxPixels: 1 << 30}
+			if strings.HasPrefix(f.Image, "rgb") && strings.Contains(f.Image, "16") && strings.HasSuffix(f.Image, ".tif") {
+				o.Scale, o.Background = &Scale{Max: 65535}, new(colour.RGB) // as docs/data/samples.md says
+			}
+			if f.Image == "rgba.tif" || f.Image == "rgba-deflate-predictor.tif" {
+				o.Background = new(colour.RGB)
+			}
+			got := readAll(t, openFileWith(t, f.path(), Options{Request: o}))
+			if masks, ok := storedBits[f.Image]; ok {
+				for i := range got.data {
+					got.data[i] &= masks[i%3]
+				}
+			}
 			if got.width != want.width || got.height != want.height {
 				t.Fatalf("%d×%d, OpenCV %d×%d", got.width, got.height, want.width, want.height)
 			}

@@ -34,7 +34,7 @@ func formKeyOf(r source.Source, o FormOptions) formKey {
 	in := r.Describe()
 	key := formKey{
 		size: [2]int{in.Width, in.Height}, full: in.Full, channels: in.Channels, depth: in.Depth, sample: in.Type, nodata: in.Nodata,
-		flags: [...]bool{in.Alpha, in.Tag != metadata.Untagged, in.Intensities, in.NotRGB, in.Narrowed, in.Classes},
+		flags: [...]bool{in.Alpha, in.Tagged, in.Intensities, in.NotRGB, in.Narrowed, in.Classes},
 		mask:  in.Mask, kind: in.Kind, space: in.Space.Key(), reading: source.ReadingOf(r), coarser: in.Coarser,
 	}
 	key.reading.Widest = 0 // it is only an estimate of costs

@@ -86,7 +86,7 @@ func (o Output) marksMissing() bool { return o.Writes().Meta.Geo > 0 || o.Writes
 // alphaNotices tells the user if later jobs will take alpha or a mask for something else.
 func (o Output) alphaNotices() (notices notice.List) {
 	switch f := Named(o.Format); {
-	case !o.KeepsAll || !o.Alpha || f.Writes.WebMap:
+	case !o.Alpha || f.Writes.WebMap:
 	case f.Array(), f.Scan && !o.IsRGB():
 		notices.Addf("alpha or the mask became the last band: %s cannot mark it", f.Title)
 	case o.Mask == metadata.MaskIsAlpha && !o.AlphaAsMask() && !o.Writes().Meta.Axes:

@@ -200,7 +200,7 @@ func TestPaletteNeedsOneBandOfIndexes(t *testing.T) {
 func TestOutputSaysWhatItCannotMark(t *testing.T) {
 	alpha := func(colours int, mask metadata.MaskUse, change func(*Output)) func(*Output) {
 		return func(o *Output) {
-			o.KeepsAll, o.Alpha, o.Channels, o.Mask = true, true, colours+1, mask
+			o.Alpha, o.Channels, o.Mask = true, colours+1, mask
 			if change != nil {
 				change(o)
 			}

@@ -92,13 +92,13 @@ func TestJPEG2000LevelsAndDamage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cut := openWithSidecar(t, fileWith(t, string(whole[:len(whole)/2])), Options{})
+	cut := openWithSidecar(t, fileWith(t, string(whole[:len(whole)/2])), Options{Request: Request{Salvage: true}})
 	readAll(t, cut)
 	if cut.Damage().Extent() != jpeg.Incomplete {
 		t.Errorf("a cut file has the damage %d", cut.Damage())
 	}
-	if _, err := readBytes(t, whole[:len(whole)/2], Options{Request: Request{MaxPixels: 1 << 20, Strict: true}}); err == nil {
-		t.Error("option strict accepts a cut file")
+	if _, err := readBytes(t, whole[:len(whole)/2], roomy); !testfacts.States(err, "salvage") {
+		t.Errorf("a cut file by default: %v", err)
 	}
 	high := slices.Clone(whole)
 	high[bytes.Index(high, []byte("\xff\x4f\xff\x51"))+6] |= 0x40 // the capabilities
@@ -116,7 +116,7 @@ func TestDamageNamesItsPartner(t *testing.T) {
 	for _, cut := range []string{"/in", "/red", "/nir"} {
 		s := &linkedFiles{files: map[string][]byte{"/in": whole, "/red": whole, "/nir": whole}}
 		s.files[cut] = whole[:len(whole)-20]
-		r, err := Open(s.root("/in"), "in", Options{Request: Request{MaxPixels: 1 << 20}, PartnerOptions: PartnerOptions{With: with}})
+		r, err := Open(s.root("/in"), "in", Options{Request: Request{MaxPixels: 1 << 20, Salvage: true}, PartnerOptions: PartnerOptions{With: with}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -107,14 +107,14 @@ func FormatOf(name string) (string, error) {
 }
 
 // FormatFor returns the format of an output with the given name. chosen is option format, or "".
-func (t Tiling) FormatFor(chosen, name string) (format string, err error) {
+func FormatFor(chosen, name string) (format string, err error) {
 	if format = chosen; format == "" && Named(extension(name)).Writes.Video != nil {
 		format = extension(name)
 	} else if format == "" {
 		format, err = FormatOf(name)
 	}
 	ome := Named(Named(format).Writes.OME)
-	if _, ext := SplitName(name, true); t.Asked() && ome.Fits(strings.TrimPrefix(ext, ".")) {
+	if _, ext := SplitName(name, true); ome.Fits(strings.TrimPrefix(ext, ".")) {
 		return ome.Name, nil
 	}
 	return format, err
@@ -134,8 +134,8 @@ func (o Output) NameNotices(name string) notice.List {
 }
 
 // DefaultFormat returns the output format for an input if the user chose none. in is the input's format
-// or the extension of its name. The result has chunks if they are Asked for.
-func (t Tiling) DefaultFormat(in string) string {
+// or the extension of its name. The result has chunks if they are Asked for. A mask gets no lossy format.
+func (t Tiling) DefaultFormat(in string, isMask bool) string {
 	own, _ := FormatOf("x." + in)
 	if Named(in).Folder {
 		own = in
@@ -143,5 +143,9 @@ func (t Tiling) DefaultFormat(in string) string {
 	if t.Asked() && Named(own).Writes.Container == nil {
 		return "tiff"
 	}
-	return cmp.Or(own, ByExtension("x."+in).Reads.Becomes, "png") // which keeps every image without loss
+	own = cmp.Or(own, ByExtension("x."+in).Reads.Becomes)
+	if own == "" || (isMask && (own == "jpeg" || own == "webp")) {
+		return "png" // which keeps every image without loss
+	}
+	return own
 }

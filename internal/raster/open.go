@@ -70,6 +70,7 @@ func open(f storage.File, name string, o Options) (_ *Reader, err error) {
 	if err != nil {
 		return nil, err
 	}
+	o = known.WithFrames(o)
 	o.unpacked = unpackedFor(f, o)
 	if known.isList() {
 		o.pool = newFilePool()
@@ -197,7 +198,7 @@ func (o Options) complete(stored source.Source, failed error) (s source.Source, 
 	if err := o.checkPlane(stored.Describe(), upright); err != nil {
 		return nil, err
 	}
-	o.explainAlpha(upright.Describe().Notices)
+	explainAlpha(upright.Describe().Notices)
 	upright.Describe().Notices.Add(o.noticesOfFile(stored)...)
 
 	// These views change samples.
@@ -206,6 +207,8 @@ func (o Options) complete(stored source.Source, failed error) (s source.Source, 
 		if s, err = view.SRGB(s); err != nil {
 			return nil, err
 		}
+	} else if o.ForScreens {
+		s = view.ForScreens(s)
 	}
 
 	h := s.Describe()

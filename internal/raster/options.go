@@ -119,6 +119,8 @@ type StackOptions struct {
 	Along string `json:"along,omitempty"`
 	// Series is 1 more than the number of the one image to read, which counts from 0 as in Bio-Formats. 0 reads all.
 	Series int `json:"series,omitempty"`
+	// Animates reads all frames of an animation, although Planes is "".
+	Animates bool `json:"-"`
 	// Whole refuses a stack that lacks planes in any way.
 	Whole    bool     `json:"-"`
 	Stacking Stacking `json:"-"`

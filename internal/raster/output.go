@@ -50,8 +50,7 @@ type Output struct {
 
 	OnInput metadata.Placement `json:",omitzero"` // of a video's frames; Carry sets it
 
-	Python   string `json:"-"`          // the interpreter that may encode a video
-	KeepsAll bool   `json:",omitempty"` // turns off the rules that only older jobs need
+	Python string `json:"-"` // the interpreter that may encode a video
 
 	Section     int           `json:"-"` // the width of the sections of all levels; 0 for none
 	FromCode    bool          `json:"-"` // user code has chosen the type and the bands, and its rows are costly

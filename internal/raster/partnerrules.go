@@ -217,7 +217,7 @@ func (p *partner) notices(own, input *source.Header) notice.List {
 		all = all.Without(notice.Tags)
 	}
 	_, given := dtype.Nodata(p.job.Nodata).Value()
-	if given && p.Nodata == "" && own.Tag == metadata.Untagged && !p.job.Measures && p.vectors == nil {
+	if given && p.Nodata == "" && !own.Tagged && !p.job.Measures && p.vectors == nil {
 		all.Add(notice.Of("option nodata applies only to INPUT, so its samples of %s count as valid", p.job.Nodata).
 			Use("with-nodata="+p.Name+"="+p.job.Nodata, "{} makes them missing"))
 	}

@@ -84,7 +84,7 @@ func newPartner(with With, o Options) *partner {
 func (o Options) forPartner() Options {
 	var own Options
 	own.Planes, own.Whole, own.ByPlane = MainPlanes, true, true
-	own.Strict, own.Unscale = o.Strict, o.Unscale
+	own.Strict, own.Salvage, own.Unscale = o.Strict, o.Salvage, o.Unscale
 	own.unpacked = o.unpacked
 	own.Depth, own.Alpha = DepthKeep, AlphaKeep
 
@@ -95,11 +95,8 @@ func (o Options) forPartner() Options {
 		own.Memory /= int64(2 * max(1, len(o.Partners())))
 	}
 
-	own.Policy = samples.Labels().With(samples.Policy{Missing: samples.HeedAll})
-	own.Policy.KeepsAll = true
-	if o.Policy.KeepsAll { // otherwise INPUT has a plane for each channel
-		own.Policy.LeastBands = AllChannels
-	}
+	own.Policy = samples.Labels()
+	own.Policy.Missing, own.Policy.JoinsChannels = samples.HeedAll, true
 	return own
 }
 

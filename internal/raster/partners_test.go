@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"halorun/internal/rowbuf"
-	"halorun/internal/samples"
 	"halorun/internal/scratch"
 )
 
@@ -65,7 +64,7 @@ func TestPartnersOfStacks(t *testing.T) {
 		in.put(s)
 		other.put(s)
 		o := Options{
-			Request:      Request{MaxPixels: 1 << 20, Policy: samples.Policy{KeepsAll: true}},
+			Request:      Request{MaxPixels: 1 << 20},
 			StackOptions: StackOptions{Planes: MainPlanes}, PartnerOptions: PartnerOptions{With: []With{{Name: "p", File: "/other/.zarray", Shown: "other"}}},
 		}
 		if seed%2 == 1 { // leaves no room for a cache of chunks

@@ -105,8 +105,6 @@ func (f File) choose(from source.Planes, o Options) (_ source.Planes, err error)
 		return nil, notice.Errorf("%d pages are chosen, but the result holds one; add option page=all with a folder as OUTPUT, or write a video or a TIFF", from.Arranged().Count)
 	case f.Name == ByReader && len(from.Arranged().Series) > 1:
 		return nil, notice.Errorf("it has %d series, but the result holds one; choose it with option series=N, or convert all to OME-TIFF, or to OME-Zarr on the command line", len(from.Arranged().Series))
-	case banded && len(o.Bands) > 0 && !o.Policy.KeepsAll:
-		return nil, notice.Errorf("the file has %d planes with all their channels; add option keep-all, and option page=N for only one of them", count)
 	case o.Project != "" && from.Arranged().Series[0].T.Size == count:
 		_, method := view.SplitProject(o.Project)
 		return nil, option.Errorf("project", " leaves %d pages, one for each time; option project=t:%s reduces time, and option page=N chooses one",

@@ -68,13 +68,11 @@ func TestPlanesAreChosenOrRefused(t *testing.T) {
 		{of: "tz.zarr project=t:max one-plane", refused: "project page=all"},
 
 		{of: "c.ome.tif one-plane", want: "1,2", faults: true},
-		{of: "c.ome.tif least-bands=2", want: "1,2"},
-		{of: "c.ome.tif least-bands=1", want: "1 | 2"},
+		{of: "c.ome.tif channel-pages", want: "1 | 2"},
 		{of: "cz.ome.tif one-plane page=2", want: "3,4"},
 		{of: "cz.ome.tif one-plane page=3", refused: "page 3 bands"},
 		{of: "cz.ome.tif one-plane bands=2", refused: "2 page"},
-		{of: "cz.ome.tif one-plane old-rules least-bands=2 bands=2", refused: "2 keep-all"},
-		{of: "cz.ome.tif one-plane old-rules page=3", want: "3"},
+		{of: "cz.ome.tif one-plane channel-pages page=3", want: "3"},
 	})
 }
 
@@ -212,7 +210,7 @@ func TestEachFactOfAPlaneCountsForItsForm(t *testing.T) {
 		"type":           func(d *source.Decoder) { d.Header.Type = dtype.Int8 },
 		"nodata":         func(d *source.Decoder) { d.Header.Nodata = "0" },
 		"alpha":          func(d *source.Decoder) { d.Header.Alpha = true },
-		"tag":            func(d *source.Decoder) { d.Header.Tag = metadata.Unheeded },
+		"tag":            func(d *source.Decoder) { d.Header.Tagged = true },
 		"intensities":    func(d *source.Decoder) { d.Header.Intensities = true },
 		"not RGB":        func(d *source.Decoder) { d.Header.NotRGB = true },
 		"narrowed":       func(d *source.Decoder) { d.Header.Narrowed = true },

@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	// DefaultQuality is the default quality of a JPEG.
+	// DefaultQuality is that of a JPEG for which nothing has chosen one.
 	DefaultQuality = 95
 	// KeepQuality gives a JPEG the quality of the JPEG that it is made from, and DefaultQuality to what
 	// is made from another format.
@@ -22,7 +22,7 @@ const (
 	keepQuality = "keep" // KeepQuality for users
 )
 
-// UsualQuality returns the default quality of a format.
+// UsualQuality is DefaultQuality for any format.
 func UsualQuality(format string) int {
 	return cmp.Or(Named(format).Writes.UsualQuality, DefaultQuality)
 }

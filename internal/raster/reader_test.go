@@ -36,7 +36,7 @@ func TestInfo(t *testing.T) {
 	}{
 		"gray1.png":             {infoOf(23, 17, 1, 1, "png", "halorun/png", nil), false},
 		"gray-alpha16.png":      {infoOf(23, 17, 1, 16, "png", "halorun/png", []string{sixteen, alpha}), false},
-		"palette4-greys.png":    {infoOf(23, 17, 3, 4, "png", "halorun/png", nil), false},
+		"palette4-greys.png":    {infoOf(23, 17, 3, 4, "png", "halorun/png", []string{"palette"}), false},
 		"rgb8-transparent.png":  {infoOf(23, 17, 3, 8, "png", "halorun/png", []string{alpha}), false},
 		"orientation6.png":      {infoOf(17, 23, 3, 8, "png", "halorun/png", []string{"6"}), false},
 		"p4.pbm":                {infoOf(23, 17, 1, 1, "pnm", "halorun/pnm", nil), true},
@@ -52,7 +52,7 @@ func TestInfo(t *testing.T) {
 		"rgb-tiles.tif":         {infoOf(23, 17, 3, 8, "tiff", "halorun/tiff", nil), true},
 		"rgba.tif":              {infoOf(23, 17, 3, 8, "tiff", "halorun/tiff", []string{alpha}), true},
 		"rgba-associated.tif":   {infoOf(23, 17, 3, 8, "tiff", "halorun/tiff", []string{alpha}), true},
-		"palette.tif":           {infoOf(23, 17, 3, 8, "tiff", "halorun/tiff", nil), true},
+		"palette.tif":           {infoOf(23, 17, 3, 8, "tiff", "halorun/tiff", []string{"palette"}), true},
 		"orientation1.tif":      {infoOf(23, 17, 3, 8, "tiff", "halorun/tiff", nil), true},
 		"orientation8.tif":      {infoOf(17, 23, 3, 8, "tiff", "halorun/tiff", []string{"8"}), false},
 		"gray16.tif":            {infoOf(23, 17, 1, 16, "tiff", "halorun/tiff", []string{sixteen}), true},

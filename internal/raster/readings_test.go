@@ -244,10 +244,8 @@ func parseReading(t *testing.T, s *linkedFiles, words string) (names []string, o
 			o.Planes = AllPlanes
 		case "one-series":
 			o.Stacking = OneSeries
-		case "old-rules":
-			o.Policy = samples.Policy{Depth: samples.KeepDepth}
-		case "least-bands":
-			o.Policy.LeastBands, err = strconv.Atoi(value)
+		case "channel-pages":
+			o.Policy.JoinsChannels = false
 		case "measures":
 			o.Measures = true
 		case "among-many":

@@ -100,7 +100,7 @@ func (f tinyTIFF) put(t *testing.T, files map[string][]byte, name string) {
 		m.Meta, _ = m.Meta.WithLabelMark(Named("tiff").Writes.Meta)
 	}
 
-	o := Output{Image: m, Format: "tiff", Tiling: Tiling{Block: f.block}, KeepsAll: true}
+	o := Output{Image: m, Format: "tiff", Tiling: Tiling{Block: f.block}}
 	series := along(1, 1, len(planes))
 	if f.places != nil {
 		last := f.places[len(f.places)-1]

@@ -420,7 +420,7 @@ func TestVRTMissingSamples(t *testing.T) {
 		{two, Options{}, "\xff\x00\x01\xff\x02\x02", "255"},
 		{two, Options{Request: Request{Bands: []int{2}, Policy: samples.Policy{Alpha: samples.KeepAlpha, Missing: samples.HeedAll}}}, "\x00\x01\x02", "1"},
 		{two, Options{Request: Request{Nodata: NodataNone}}, "\x00\x00\x01\x01\x02\x02", ""},
-		{masked, Options{Request: Request{Policy: samples.Policy{Missing: samples.HeedNodata}}}, "\xff\x01\x02", "255"},
+		{masked, Options{Request: Request{Policy: samples.Policy{Missing: samples.HeedAll, Mask: samples.MaskAsValue}}}, "\xff\x01\x02", "255"},
 		{masked, Options{Request: Request{Nodata: NodataNone, Alpha: AlphaKeep}}, "\x00\x01\x02", ""},
 	} {
 		r, _, err := openMosaic(t, writeVRT(t, filepath.Join(dir, "m.vrt"), 3, 1, "", c.bands), c.o)

@@ -109,7 +109,6 @@ func convertedToZarr(t *testing.T, o Output, in Info, samples []byte) *linkedFil
 func TestZarrKeepsMapsAndMasks(t *testing.T) {
 	t.Parallel()
 	keep := heeds
-	keep.Policy.KeepsAll = true
 	for i, g := range []metadata.GDAL{
 		{SRS: `PROJCS["",AUTHORITY["EPSG","2263"]]`, Transform: []float64{0.1, 1. / 3, 0, 5e6, 0, -0.7}},
 		{SRS: `LOCAL_CS["<own>"]`, Transform: []float64{1, 8, 6, 2, 6, -8}, Items: [][2]string{{"AREA_OR_POINT", "Point"}, {"a", "b"}}},
@@ -130,7 +129,7 @@ func TestZarrKeepsMapsAndMasks(t *testing.T) {
 		r := openFileWith(t, fileWith(t, string(written(t, o, samples))), keep)
 		want, samples := r.Info(), readAll(t, r).data
 		for _, format := range []string{"ome-zarr", "ome-zarr-0.4"} {
-			s := convertedToZarr(t, Output{Format: format, Tiling: Tiling{Block: 16}, KeepsAll: true}, want, samples)
+			s := convertedToZarr(t, Output{Format: format, Tiling: Tiling{Block: 16}}, want, samples)
 			in, got, err := s.read("z", keep)
 			sameTags := reflect.DeepEqual(in.Meta.Geo, want.Meta.Geo)
 			in.Meta, in.FileBands, in.Image.Levels = want.Meta, want.FileBands, want.Levels

@@ -219,7 +219,7 @@ func TestSignOfZarrSamples(t *testing.T) {
 	} {
 		s, values := xarrayGroup("null", "", []float64{5, 15, 25}), bytes.Repeat([]byte{0x90}, 6*c.want.Bytes())
 		s.variable("z/v", c.kind, "2, 3", "yx", c.fill, c.attributes, values)
-		in, got := s.readWithin(t, "z", Options{})
+		in, got := s.readWithin(t, "z", Options{Request: Request{Policy: keepingAll}})
 		changed := c.want != dtype.Int16 && c.want != dtype.Float32
 		if in.Type != c.want || in.Nodata != c.nodata || !bytes.Equal(got, values) ||
 			slices.Contains(in.Corrections, "sign of samples in Zarr") != changed {

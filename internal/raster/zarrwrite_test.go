@@ -10,6 +10,7 @@ import (
 
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/metadata"
+	"halorun/internal/samples"
 	"halorun/internal/storage/local"
 	"halorun/kernels/dtype"
 )
@@ -107,9 +108,11 @@ func TestZarrChannelsReachTIFFs(t *testing.T) {
 		defer r.Close()
 		return r.Info()
 	}
+	var usual Options
+	usual.Policy.Depth, usual.Policy.AreMeasurements = samples.KeepDepth, true
 	plain := func(dtype string) Info {
 		array := `{"zarr_format":2,"shape":[3,5,5],"chunks":[3,5,5],"dtype":"` + dtype + `","compressor":null,"fill_value":0,"order":"C"}`
-		in, _, err := (&linkedFiles{files: map[string][]byte{"a/.zarray": []byte(array)}}).read("a", Options{})
+		in, _, err := (&linkedFiles{files: map[string][]byte{"a/.zarray": []byte(array)}}).read("a", usual)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -126,8 +129,11 @@ func TestZarrChannelsReachTIFFs(t *testing.T) {
 				Format: format, Scratch: temporary,
 			}
 			notices, pixels := strings.Join(o.Carry(c.in, metadata.Identity, false).Lines(), "\n"), make([]byte, o.Width*o.Height*o.PixelBytes())
-			if strings.Contains(notices, "EXIF") || strings.Contains(notices, "became red") != (!c.rgb && (format == "tiff" || format == "cog")) {
+			if strings.Contains(notices, "EXIF") || strings.Contains(notices, "became red") {
 				t.Errorf("%d as %s: %s", i, format, notices)
+			}
+			if (format == "tiff" || format == "cog") && o.NotRGB == c.rgb {
+				t.Errorf("%d as %s: RGB is %v", i, format, !o.NotRGB)
 			}
 			if format == "ome-zarr" {
 				group := filesIn(t, draftOf(t, o, slices.Collect(slices.Chunk(pixels, o.Width*o.PixelBytes()))))["zarr.json"]

@@ -4,47 +4,34 @@ import (
 	"slices"
 	"strings"
 
-	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/kernels"
 )
 
-// Auto is the value of a setting that depends on each image and on OUTPUT. Where it does not apply, it
-// means the default, without a notice. The field of such a setting stays zero.
+// Auto is a name for the default of a setting that depends on each image and on OUTPUT.
 const Auto = "auto"
 
 // orAuto returns a setting that also takes the value Auto.
 func orAuto(s Setting) Setting {
 	return Setting{s.Flag, func(r *Recipe, text string) error {
-		if !strings.EqualFold(text, Auto) {
-			return s.Parse(r, text)
+		if strings.EqualFold(text, Auto) {
+			return nil
 		}
-		r.Autos = append(slices.Clip(r.Autos), s.Name)
-		return nil
-	}, func(r *Recipe) string {
-		if r.IsAuto(s.Name) {
-			return Auto
-		}
-		return s.Text(r)
-	}}
+		return s.Parse(r, text)
+	}, s.Text}
 }
-
-// IsAuto reports whether a setting has the value Auto.
-func (r Recipe) IsAuto(setting string) bool { return slices.Contains(r.Autos, setting) }
 
 // chooseEncoding resolves the options compression and quality for an adapted chain.
 func (r Recipe) chooseEncoding(img *Image, chain kernels.Chain) {
-	out, auto := &img.Output, r.IsAuto("compression")
+	out, auto := &img.Output, r.Compression == ""
 	bilevel := r.bilevelAfter(chain, img.Input)
 	switch oneBit := bilevel != [2]byte{} && out.SuitsGroup4(); {
 	case out.Compression == raster.Group4, auto && oneBit:
 		out.SetGroup4(bilevel)
 	case auto:
 		out.ChooseCompression(img.Input, img.kind)
-	case oneBit && r.Compression == "" && strings.HasPrefix(img.Input.Compression, "CCITT"):
-		img.Input.Notices.Add(notice.Of("1 bit became 8, so the file grows").Use("compression=group4", "{} keeps it small"))
 	}
-	if r.IsAuto("quality") {
+	if r.Quality == 0 {
 		out.ChooseQuality(img.Input)
 	}
 }
@@ -65,11 +52,11 @@ func (r Recipe) bilevelAfter(chain kernels.Chain, in raster.Info) [2]byte {
 
 // reducesLast reports whether a result of 16 bits becomes 8 after the operations, instead of being refused.
 func (r Recipe) reducesLast() bool {
-	return r.IsAuto("depth") && holdsOnlyBytes(r)
+	return r.Read.Depth == "" && holdsOnlyBytes(r)
 }
 
 // laysOnWhite reports whether white replaces alpha that would be dropped. Chosen bands and objects need the stored samples.
 func (r Recipe) laysOnWhite(chain kernels.Chain) bool {
 	_, objects := chain.BeforeLabels()
-	return r.IsAuto("background") && len(r.Read.Bands) == 0 && !objects
+	return r.Read.Background == nil && len(r.Read.Bands) == 0 && !objects
 }

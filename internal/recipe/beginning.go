@@ -1,8 +1,6 @@
 package recipe
 
 import (
-	"strconv"
-
 	"halorun/internal/raster"
 )
 
@@ -17,6 +15,6 @@ func (r Request) DescribeWithPartners(ops []string, in *raster.Reader) (*Image, 
 func (r Request) Beginning(ops []string, in *raster.Reader) Request {
 	chain := r.Chain()
 	// TIFF holds all samples. Without metadata, added colours are those of sRGB.
-	first := Recipe{Ops: ops, Format: "tiff", Read: raster.Options{MetaOptions: raster.MetaOptions{Strip: true}}, KeepAll: strconv.FormatBool(r.keepsAll(chain))}
-	return Request{Recipe: first, Cutouts: r.Cutouts, jobMissingRules: r.missingRules(in.Info(), chain)}
+	first := Recipe{Ops: ops, Format: "tiff", Read: raster.Options{MetaOptions: raster.MetaOptions{Strip: true}}}
+	return Request{Recipe: first, Cutouts: r.Cutouts, jobMissingRules: new(r.missingRules(in.Info(), chain))}
 }

@@ -115,14 +115,14 @@ func TestChosenChannelsComeBackAsPages(t *testing.T) {
 		for i := range depth * len(chosen) {
 			want = append(want, pages[c.page(i/len(chosen), chosen[i%len(chosen)])]...)
 		}
-		for _, how := range []string{"format=tiff", "format=tiff compression=lzw", "format=tiff block=16 pyramid=true", "format=ome-tiff block=16"} {
-			result := resultWith(t, path, how+" keep-all=true bands="+c.bands)
+		for _, how := range []string{"format=tiff compression=none", "format=tiff compression=lzw", "format=tiff block=16 pyramid=true", "format=ome-tiff block=16"} {
+			result := resultWith(t, path, how+" bands="+c.bands)
 			var got []byte
 			for page := range depth * len(chosen) {
-				b, _ := os.ReadFile(resultWith(t, result, fmt.Sprint("format=raw page=", page+1)))
+				b, _ := os.ReadFile(resultWith(t, result, fmt.Sprintf("format=raw page=%d bands=%d", page/len(chosen)+1, page%len(chosen)+1)))
 				got = append(got, b...)
 			}
-			_, in, err := openWith(t, result, "keep-all=true")
+			_, in, err := openWith(t, result, "")
 			if err != nil || !bytes.Equal(got, want) || in.Info().Channels != len(chosen) || in.Stack().Series[0].Z.Size != depth {
 				t.Fatalf("%.20s, %s: the result has other planes: %v", c.description, how, err)
 			}
@@ -130,7 +130,7 @@ func TestChosenChannelsComeBackAsPages(t *testing.T) {
 			switch got := in.Info().Image.Names(); {
 			case strings.HasPrefix(c.description, "<") && !slices.Equal(got, []string{"CD8", "DAPI", "7"}):
 				t.Errorf("%s: the names are %q", how, got)
-			case c.bands == "4,1,3" && how == "format=tiff" && !(bytes.Contains(file, want) && in.Info().Meta.IsImageJ()):
+			case c.bands == "4,1,3" && how == "format=tiff compression=none" && !(bytes.Contains(file, want) && in.Info().Meta.IsImageJ()):
 				t.Error("ImageJ cannot read the result")
 			}
 		}
@@ -147,10 +147,8 @@ func TestWhenChannelsAreBands(t *testing.T) {
 		kind           metadata.Kind
 		refusal        string
 	}{
-		{path: stains, bands: 1},
-		{path: stains, ops: []string{"calc:expr=b1*2"}, bands: 1},
-		{path: stains, settings: "bands=1 page=2", bands: 1},
-		{path: stains, settings: "keep-all=true", bands: 4, kind: metadata.Measurements},
+		{path: stains, settings: "bands=2", bands: 1},
+		{path: stains, bands: 4, kind: metadata.Measurements},
 		{path: stains, settings: "bands=3,2,1", bands: 3, kind: metadata.Measurements},
 		{path: stains, ops: []string{"calc:expr=b3"}, bands: 1, kind: metadata.Measurements},
 		{path: stains, ops: []string{"blur", "calc:expr=b1/b2"}, bands: 4, kind: metadata.Measurements},
@@ -158,7 +156,7 @@ func TestWhenChannelsAreBands(t *testing.T) {
 		{path: colours, settings: "bands=red,green,blue", bands: 3},
 		{path: stains, settings: "bands=CD4", refusal: `the names are "DAPI", "CD3", "CD8", "CD3"`},
 		{path: stains, settings: "bands=CD3", refusal: "use 2 or 4"},
-		{path: stains, settings: "keep-all=true page=2", refusal: "option bands chooses"},
+		{path: stains, settings: "page=2", refusal: "option bands chooses"},
 	} {
 		switch _, in, err := openWith(t, c.path, c.settings, c.ops...); {
 		case err != nil && c.refusal != "" && strings.Contains(err.Error(), c.refusal):

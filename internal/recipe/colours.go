@@ -18,7 +18,7 @@ func (r Recipe) canvas(in raster.Info, chain kernels.Chain) kernels.Canvas {
 	f := raster.Named(r.Format)
 	// Programs that read arrays rely on their shape.
 	c := kernels.Canvas{Colours: in.Channels, In: in.Space, KeepsGrey: f.Writes.Channels == 1 || f.Data && f.Writes.Channels == 0}
-	c.Pixel, c.KeepsAll = kernels.Pixel{Type: in.Type, Alpha: in.Alpha, Nodata: in.Nodata}, r.keepsAll(chain)
+	c.Pixel = kernels.Pixel{Type: in.Type, Alpha: in.Alpha, Nodata: in.Nodata}
 	c.Measurements, c.Labels, c.Names = in.Kind == metadata.Measurements, in.Kind == metadata.Labels, in.Names()
 	c.Lossy, c.LikeLabels = in.HasNoClasses(), in.LikeLabels
 	c.AlphaHides = in.Mask == metadata.MaskIsAlpha || r.Read.Nodata == raster.NodataAlpha

@@ -65,9 +65,10 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// keepingAll opens an image for a job with option keep-all. The error is that of Describe.
+// keepingAll opens an image for a job. The error is that of Describe. OME calls all bands channels,
+// so RGB with other names stays RGB there only with channels=colours.
 func keepingAll(t *testing.T, path, format string, ops ...string) (*recipe.Image, *raster.Reader, error) {
-	r := recipe.Recipe{Ops: ops, Format: format, KeepAll: "true", Read: raster.Options{Request: raster.Request{MaxPixels: 1 << 20}}}
+	r := recipe.Recipe{Ops: ops, Format: format, ChannelsAreColours: true, Read: raster.Options{Request: raster.Request{MaxPixels: 1 << 20}}}
 	f, err := local.OpenInput(t.Context(), path)
 	must(t, err)
 	in, err := raster.Open(f, path, r.Reading())
@@ -77,7 +78,7 @@ func keepingAll(t *testing.T, path, format string, ops ...string) (*recipe.Image
 	return p, in, err
 }
 
-// converted returns the result of a job with option keep-all and its notices, or "" if the format cannot hold the samples.
+// converted returns the result of a job and its notices, or "" if the format cannot hold the samples.
 func converted(t *testing.T, path, format string, ops ...string) (result, notices string) {
 	p, in, err := keepingAll(t, path, format, ops...)
 	if err != nil && strings.Contains(err.Error(), "cannot hold") {
@@ -200,7 +201,7 @@ func randomImage(t *testing.T, rng *rand.Rand, kind metadata.Kind) (path string,
 	return path, ops
 }
 
-// With option keep-all, the same image gives the same result in every container, and a notice names what one cannot hold.
+// The same image gives the same result in every container, and a notice names what one cannot hold.
 func TestAnyContainerIsLikeAnyOther(t *testing.T) {
 	formats := []string{"tiff", "cog", "ome-tiff", "ome-zarr", "ome-zarr-0.4", "png", "pam", "npy"}
 	const images = 24
@@ -243,7 +244,7 @@ func TestAnyContainerIsLikeAnyOther(t *testing.T) {
 	}
 }
 
-// With option keep-all, no operation sees what a mask hides, and the pixels stay missing.
+// No operation sees what a mask hides, and the pixels stay missing.
 func TestMaskedSamplesDoNotCount(t *testing.T) {
 	const side = 24
 	var paths []string
@@ -292,27 +293,13 @@ func TestPositionsThatAreNames(t *testing.T) {
 	}
 }
 
-func TestLossesHaveOneLine(t *testing.T) {
+func TestTIFFLosesNothingByDefault(t *testing.T) {
 	o := raster.Output{
 		Image:  metadata.Image{Width: 1, Height: 1, Channels: 2, Type: dtype.Uint16, Alpha: true, Nodata: "5"},
 		Format: "tiff",
 	}
 	path := write(t, o, func(put func(int, [][]byte) error) error { return put(0, [][]byte{{1, 2, 3, 4}}) })
-	for format, want := range map[string]string{"tiff": "16 bits.*alpha.*missing samples.*keep-all", "jpeg": ""} {
-		r := recipe.Recipe{Ops: []string{"blur"}, Format: format, Read: raster.Options{Request: raster.Request{MaxPixels: 1}}}
-		f, err := local.OpenInput(t.Context(), path)
-		must(t, err)
-		in, err := raster.Open(f, path, r.Reading())
-		must(t, err)
-		defer in.Close()
-		p, err := recipe.Request{Recipe: r}.Describe(in.Info(), in.Reading())
-		must(t, err)
-		notices := strings.Join(p.Input.Notices.Lines(), "\n")
-		if want == "" && strings.Contains(notices, "keep-all") || want != "" && !regexp.MustCompile("^"+want+".*$").MatchString(notices) {
-			t.Errorf("%s: %s", format, notices)
-		}
-	}
 	if _, notices := converted(t, path, "tiff", "blur"); notices != "" {
-		t.Errorf("with option keep-all: %s", notices)
+		t.Errorf("got the notices %s", notices)
 	}
 }

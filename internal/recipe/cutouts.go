@@ -115,9 +115,6 @@ func (d *draft) chooseBackground(result kernels.Pixel) {
 	unwanted := !raster.HoldsAlpha(d.alphaFormat()) || d.Read.Background != nil || d.Read.Alpha == raster.AlphaDrop
 	if result.Alpha && !canvas.Pixel.Alpha && unwanted && canvas.Background == nil {
 		canvas.Background = cmp.Or(d.Read.Background, &colour.White)
-		if d.Read.Background == nil && !d.IsAuto("background") {
-			d.p.Input.Notices.Add(samples.OnGround)
-		}
 	}
 }
 

@@ -32,11 +32,11 @@ type Request struct {
 	Outlines bool   // with their outlines
 	Paged    bool   // each page of INPUT is an image of its own
 
-	stacked         bool          // the image is a plane of a stack
-	jobMissingRules kernels.Holes // the whole job's rules for missing pixels, if Ops only begin its chain
-	keepsPartners   bool          // the rows of the result keep the partners
-	axis            string        // that project reduces in a stack
-	depth           int           // the planes along that axis
+	stacked         bool           // the image is a plane of a stack
+	jobMissingRules *kernels.Holes // the whole job's rules for missing pixels, if Ops only begin its chain
+	keepsPartners   bool           // the rows of the result keep the partners
+	axis            string         // that project reduces in a stack
+	depth           int            // the planes along that axis
 }
 
 // Describe returns the Image for an input with the given header. An error means that the
@@ -134,7 +134,7 @@ func (q Request) newDraft(chain kernels.Chain, info raster.Info, reading raster.
 
 	canvas := q.canvas(info, chain)
 	canvas.Planes = cmp.Or(q.depth, 1)
-	canvas.Holes = cmp.Or(q.jobMissingRules, q.missingRules(info, chain))
+	canvas.Holes = *cmp.Or(q.jobMissingRules, new(q.missingRules(info, chain)))
 	p := &Image{header: info, Input: info, Reduced: full != in, Canvas: canvas, Reading: reading, Limited: q.Memory != 0}
 	p.Input.Width, p.Input.Height = full.Width, full.Height
 	d := &draft{Request: q, p: p, in: in, full: full, chain: chain, adapted: kernels.Adapted{Result: canvas}}
@@ -230,7 +230,7 @@ func (d *draft) fitToFormat() error {
 		}
 		notices.Add(notice.Of("16 bits reduced to 8: OUTPUT cannot hold more").Use("scale=auto", "{} stretches a dark image"))
 	}
-	if d.flattened && d.IsAuto("background") {
+	if d.flattened && d.Read.Background == nil {
 		notices.Add(samples.OnGround)
 	}
 	if d.restoresAlpha(p.Input) {
@@ -244,7 +244,7 @@ func (d *draft) fitToFormat() error {
 		if d.Read.Reslice != "" && raster.Named(d.Format).Scan { // it marks only the outside, and is not stored
 			n.Kind = notice.Detail
 		} else if d.adapted.MarksNaN {
-			n = n.Use("nodata=none", "{} keeps all values valid")
+			n = n.Use("nodata=none", "{} leaves all values valid")
 		}
 		notices.Add(n)
 	}
@@ -274,7 +274,7 @@ func (d *draft) describeOutput() (err error) {
 	out.Type, out.Alpha, out.Nodata = pixel.Type, pixel.Alpha, pixel.Nodata
 	out.Stacked, out.Parent, out.Python = d.stacked, d.Parent, d.VideoPython
 	out.Axes = strings.Replace(d.Read.ResultAxes(), d.axis, "", 1)
-	out.KeepsAll, out.Scratch = p.Canvas.KeepsAll, scratch.In(d.Scratch)
+	out.Scratch = scratch.In(d.Scratch)
 	if out.Web = d.web; out.Writes().WebMap && (out.UsesJPEG() || d.Read.Background != nil) {
 		out.Background = cmp.Or(d.Read.Background, &colour.White)[:]
 	}
@@ -315,7 +315,7 @@ func (d *draft) describeEffect() (err error) {
 	p.kind = kindOfResult(adapted.Result)
 	_, p.findsObjects = d.chain.BeforeLabels()
 	p.effect = effectOf(adapted.Chain, p.Input.Channels < 3)
-	if p.Canvas.KeepsAll && adapted.Result.Names != nil { // as after code that returns as many bands as it gets
+	if adapted.Result.Names != nil { // as after code that returns as many bands as it gets
 		p.effect = min(p.effect, metadata.Maps)
 	}
 	if slices.ContainsFunc(d.chain.UserCode(), func(code kernels.UserCode) bool { return code.Names != "" }) {

@@ -95,14 +95,7 @@ func (p *Image) noteMeaning(chain kernels.Chain, adapted kernels.Adapted) {
 	}
 	if p.Input.Mask == metadata.MaskIsAlpha && chain.SeesHidden() && !p.findsObjects && !p.RunsCode() {
 		p.Input.Notices.Add(notice.Of("the mask counts as alpha, so operations may see the samples under it").
-			Keeps("nodata=file", "them out"))
-	}
-	if canvas := p.Canvas; p.Input.Kind == metadata.Channels && canvas.Colours == 3 {
-		canvas.Measurements = true
-		if apart, _ := chain.Adapt(canvas); apart.Unmixed && !adapted.Unmixed || len(apart.Notices) > len(adapted.Notices) {
-			p.Input.Notices.Add(notice.Of("three channels were mixed as RGB, although they may not be colours").
-				Use("bands=N", "{} chooses one"))
-		}
+			Use("nodata=file", "{} keeps them out"))
 	}
 	if adapted.Unmixed {
 		p.addCorrection("three measurements")

@@ -14,7 +14,6 @@ import (
 	"halorun/internal/raster/source"
 	"halorun/internal/raster/view"
 	"halorun/internal/recipe/objects"
-	"halorun/internal/samples"
 	"halorun/kernels/projection"
 )
 
@@ -35,7 +34,7 @@ const (
 
 func writingFlags() []Setting {
 	keywords, lossy := raster.OutputKeywords(), raster.Titles("or", func(f *raster.Format) bool { return f.Writes.Quality })
-	syntax, usual, values := raster.Compressions()
+	syntax, values := raster.Compressions()
 	return []Setting{
 		field(option.Flag{
 			Name: "format", Topic: option.Writing, Is: ofWriting,
@@ -45,25 +44,17 @@ func writingFlags() []Setting {
 			format, _ := parseFormat(s)
 			return format
 		}),
-		orAuto(Setting{option.Flag{
-			Name: "quality", Value: strconv.Itoa(raster.DefaultQuality), Topic: option.Writing,
-			Is:    ofWriting,
-			Usage: "quality `Q` of a " + lossy + ", 1 to 100, by default 75 for Deep Zoom; keep: that of INPUT if it is a JPEG; auto: the same, and otherwise a quality for photographs",
-			Words: []string{"keep", Auto}, Open: true,
+		orAuto(field(option.Flag{
+			Name: "quality", Topic: option.Writing, Is: ofWriting,
+			Usage:   "quality `Q` of a " + lossy + ", 1 to 100; keep: that of INPUT if it is a JPEG",
+			Default: "auto: keep from JPEG to JPEG; else 85 for JPEG, 75 for tiles, 80 for WebP and video",
+			Words:   []string{"keep", Auto}, Open: true,
 			Limits: option.Limits{What: "a quality from 1 to 100, keep or auto", Pattern: `^(keep|auto|0*([1-9][0-9]?|100))$`, Most: 100},
-		},
-			func(r *Recipe, s string) (err error) { r.Quality, err = raster.ParseQuality(s); return err },
-			func(r *Recipe) string {
-				if format, _ := parseFormat(r.Format); r.Quality == 0 || r.Quality == raster.UsualQuality(format) {
-					return ""
-				}
-				return raster.FormatQuality(r.Quality)
-			},
-		}),
+		}, func(r *Recipe) *int { return &r.Quality }, raster.ParseQuality, raster.FormatQuality)),
 		{option.Flag{
 			Name: "subsampling", Topic: option.Writing, Is: ofWriting,
 			Usage:   "resolution of the colours in a JPEG or in JPEG tiles: `444` is full, 420 is half",
-			Default: "420; as INPUT with --quality keep; 444 in a Deep Zoom from quality 90 on",
+			Default: "as INPUT from JPEG to JPEG, unless --quality is a number; else 420, but 444 in a Deep Zoom from quality 90",
 			Words:   []string{raster.Subsampling444, raster.Subsampling420},
 		},
 			func(r *Recipe, s string) (err error) { r.Subsampling, err = raster.ParseSubsampling(s); return err },
@@ -71,8 +62,9 @@ func writingFlags() []Setting {
 		},
 		orAuto(Setting{option.Flag{
 			Name: "compression", Topic: option.Writing, Is: ofWriting,
-			Usage:   "compression `C` of OUTPUT; " + syntax + "; in a TIFF, :predictor=1, 2 or 3 may follow; auto: a TIFF keeps that of INPUT if it is lossless, and otherwise gets one; an OME-Zarr of more than 8 bits gets blosc",
-			Default: usual, Words: append(values, Auto), Open: true,
+			Usage:   "compression `C` of OUTPUT; " + syntax + "; in a TIFF, :predictor=1, 2 or 3 may follow",
+			Default: "auto: a TIFF keeps that of INPUT if it is lossless, else deflate; PNG: fast; OME-Zarr of 8 bits: zstd:3, in 0.4 zlib:6, else blosc; tiles: jpeg, but png in a web map; WebP: lossy, unless INPUT is a lossless one",
+			Words:   append(values, Auto), Open: true,
 		},
 			func(r *Recipe, s string) error { r.Compression = strings.ToLower(s); return nil },
 			func(r *Recipe) string { return r.Compression },
@@ -166,10 +158,13 @@ func readingFlags() []Setting {
 			Default: "none",
 		}},
 		{Flag: option.Flag{Name: "reader-form", Is: option.Measure | option.Code}}, // worker.Reader.Form of a job that resumes
-		{Flag: option.Flag{
-			Name: "salvage", Value: false, Topic: option.Reading, Is: option.Measure | option.Stored,
-			Usage: "take the intact frames of a video that is cut off or damaged, and name the times that are left out",
-		}},
+		{option.Flag{
+			Name: "salvage", Value: false, Topic: option.Reading, Is: ofReading | option.Index | option.Stats,
+			Usage: "read what is left of a JPEG that is cut off or damaged; of such a video, take the intact frames, and name the times that are left out",
+		}, func(r *Recipe, s string) (err error) {
+			r.Read.Salvage, err = option.ParseBool("salvage", s)
+			return err
+		}, salvageText},
 		field(option.Flag{
 			Name: "geometry", Topic: option.Reading, Is: ofReading,
 			Usage: "size of a raw 8-bit INPUT: `G` is WIDTHxHEIGHTxCHANNELS[:OFFSET], OFFSET in bytes",
@@ -194,7 +189,7 @@ func readingFlags() []Setting {
 		{option.Flag{
 			Name: "page", Topic: option.Planes, Is: ofReading | option.Stats,
 			Usage:   "read page `N` of a stack, from 1; all, or a range such as 10-20: write each page to the folder OUTPUT, or all to one TIFF, OME-Zarr, .npy, GIF or WebP",
-			Default: "the only page",
+			Default: "all of a stack, if OUTPUT can hold them; all frames, from GIF or WebP to either",
 			Words:   []string{AllPages}, Open: true,
 			Limits: option.Matching(pageForm, `^(`+AllPages+`|0*[1-9][0-9]*(-0*[1-9][0-9]*)?)$`),
 		}, parsePages, func(r *Recipe) string { return r.Read.PagesText() }},
@@ -242,8 +237,8 @@ func readingFlags() []Setting {
 		}, func(r *Recipe) *bool { return &r.Read.Unscale }),
 		orAuto(Setting{option.Flag{
 			Name: "depth", Topic: option.Samples, Is: ofReading,
-			Usage:   "`keep` the type of the samples, or convert them to 8 bits, 16 bits or float before the operations; stored: keep, and neither stretch few bits nor make 0 black; auto: the default, but a result of 16 bits becomes 8 if OUTPUT needs that",
-			Default: "8 for grey or RGB of up to 16 bits, unless OUTPUT has blocks; else keep",
+			Usage:   "`keep` the type of the samples, or convert them to 8 bits, 16 bits or float before the operations; stored: keep, and neither stretch few bits nor make 0 black",
+			Default: "auto: keep, but 16 bits become 8 if OUTPUT needs that",
 			Words:   []string{raster.DepthKeep, raster.DepthStored, raster.Depth8, raster.Depth16, raster.DepthFloat, Auto},
 		}, func(r *Recipe, s string) error { return r.Read.SetDepth(s) }, func(r *Recipe) string { return r.Read.DepthText() }}),
 		field(option.Flag{
@@ -254,32 +249,30 @@ func readingFlags() []Setting {
 		field(option.Flag{
 			Name: "nodata", Topic: option.Samples, Is: ofReading | option.Stats,
 			Usage:   "treat samples of the value `V` as missing: a number, nan, file for GDAL's tag or mask, alpha for transparent pixels as well, or none",
-			Default: "file for floats, signed samples, many bands, calc, --scale and an OUTPUT with blocks",
+			Default: "file",
 			Words:   []string{raster.NodataFile, raster.NodataAlpha, raster.NodataNone, "nan"}, Open: true,
 		}, func(r *Recipe) *string { return &r.Read.Nodata }, raster.ParseNodata, strings.Clone),
-		field(option.Flag{
-			Name: "keep-all", Value: false, Topic: option.Samples, Is: ofReading,
-			Usage: "keep all that OUTPUT can hold: depth, alpha, masks, nodata, palettes and planes, with channels as bands; other flags override it",
-		}, func(r *Recipe) *string { return &r.KeepAll }, parseKeepAll, strings.Clone),
+		formerSwitch,
 		{option.Flag{
 			Name: "keep-alpha", Value: false, Topic: option.Samples, Is: ofReading,
-			Usage: "keep alpha, which " + raster.Titles("and", func(f *raster.Format) bool { return f.Writes.Alpha }) + " can hold",
+			Usage:   "keep alpha, which " + raster.Titles("and", func(f *raster.Format) bool { return f.Writes.Alpha }) + " can hold; --keep-alpha=false removes it",
+			Default: "if OUTPUT can hold it",
 		}, parseKeepAlpha, func(r *Recipe) string {
 			return map[string]string{raster.AlphaKeep: "true", raster.AlphaDrop: "false"}[r.Read.Alpha]
 		}},
 		orAuto(field(option.Flag{
 			Name: "background", Topic: option.Samples, Is: ofReading,
-			Usage:   "show `COLOUR` behind transparent parts, unless alpha is kept: white, ff8000 or 255,128,0; auto: white, only where alpha would be dropped",
-			Default: "drop alpha",
+			Usage:   "show `COLOUR` behind transparent parts, unless alpha is kept: white, ff8000 or 255,128,0",
+			Default: "auto: white, only where alpha would be dropped",
 		}, func(r *Recipe) **colour.RGB { return &r.Read.Background }, raster.ParseBackground, (*colour.RGB).String)),
 		field(option.Flag{
 			Name: "channels", Topic: option.Samples, Is: option.Measure | option.API,
 			Usage:   "three or four channels without names are `colours` and alpha, or measurements, which operations do not mix",
-			Default: "colours", Words: []string{"colours", "measurements"},
-		}, func(r *Recipe) *samples.ChannelRule { return &r.Channels }, parseChannels, func(samples.ChannelRule) string { return "measurements" }),
+			Default: "measurements", Words: []string{"colours", "measurements"},
+		}, func(r *Recipe) *bool { return &r.ChannelsAreColours }, parseChannels, func(bool) string { return "colours" }),
 		toggle(option.Flag{
 			Name: "strict", Value: false, Topic: option.Reading, Is: ofReading | option.Index,
-			Usage: "refuse a damaged JPEG instead of reading what is left of it",
+			Usage: "also refuse an untidy JPEG that has all its pixels, such as one with stray bytes",
 		}, func(r *Recipe) *bool { return &r.Read.Strict }),
 		{option.Flag{
 			Name: "strip", Value: false, Topic: option.Samples, Is: ofReading,
@@ -290,8 +283,8 @@ func readingFlags() []Setting {
 		}, parseStrip, func(r *Recipe) string { return r.Read.StripText() }},
 		{option.Flag{
 			Name: "profile", Topic: option.Samples, Is: option.Measure | option.API,
-			Usage:   "`srgb`: convert the colours, as of phones' Display P3, to sRGB; keep: copy the profile, also with --strip",
-			Default: "keep", Words: []string{raster.ProfileSRGB, raster.ProfileKeep},
+			Usage:   "`srgb`: convert the colours, as of phones' Display P3, to sRGB; keep: convert no colours by the profile, and copy it, also with --strip",
+			Default: "copy it; but convert CMYK, and the colours for tiles, GIF, BMP and video", Words: []string{raster.ProfileSRGB, raster.ProfileKeep},
 		}, parseProfile, profileText},
 		field(option.Flag{
 			Name: "add", Value: []string{}, Topic: option.Writing, Is: option.Measure | option.OnlyMeasure,

@@ -98,7 +98,7 @@ func (p *Image) carry(info raster.Info) (notices notice.List) {
 	info.Classes, info.Kind = info.HasLabels() && !hasNewValues, p.kind
 	// A mask has only whole pixels, and says nothing of a value.
 	if codeNamesNodata(p.Stages) || p.RunsCode() && p.Output.Channels > 1 && p.Output.Nodata != info.Nodata {
-		info.Tag = max(info.Tag, metadata.Tagged)
+		info.Tagged = true
 	}
 	if p.makesAlpha {
 		info.Mask = metadata.MaskUnused

@@ -61,7 +61,7 @@ func measureStages(in kernels.Shape, p kernels.Pixel, with kernels.Partners, add
 		return nil, errors.New("measuring needs one file of labels")
 	}
 	if n := with[0].Bands; n != 1 {
-		remedy := "take it out with 'halorun run --keep-all --bands N LABELS labels.tif'"
+		remedy := "take it out with 'halorun convert --bands N LABELS labels.tif'"
 		if p.Bands(with.Without(in)) == 1 {
 			remedy = "IMAGE has one, so swap the two if they are in the wrong order, or " + remedy
 		}

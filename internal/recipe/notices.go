@@ -70,11 +70,8 @@ func isSRGB(s icc.Space) bool {
 	return conversion == nil && err == nil
 }
 
-// LossyMask is the notice for a mask in a lossy format that the user has not chosen.
-var LossyMask = notice.Of("the result looks like a mask, and lossy compression adds other values to it").
-	Use("format=png", "{} keeps it exact")
-
 // MakesMask reports whether the operations leave only a few exact values, as far as their names and a formula tell.
+// A quality says that the user does not need them exact.
 func (r Recipe) MakesMask() (mask bool) {
 	for _, call := range r.Chain() {
 		switch call.Def.Name {
@@ -90,5 +87,5 @@ func (r Recipe) MakesMask() (mask bool) {
 			mask = mask && kernels.Chain{call}.Picks()
 		}
 	}
-	return mask
+	return mask && r.Quality == 0
 }

@@ -32,7 +32,6 @@ func (r Recipe) Simplified() Recipe {
 
 	axis, method := chain[0].Projection()
 	r.Read.Project, r.Ops = strings.TrimPrefix(axis+":"+method, ":"), r.Ops[1:]
-	r.KeepAll = cmp.Or(r.KeepAll, "true") // as for all work along z
 	return r
 }
 

@@ -19,6 +19,8 @@ func (r Recipe) Reading() raster.Options {
 	if raster.Named(r.Format).Writes.WebMap { // its tiles get the background
 		o.Grid, o.ForWeb, o.AveragesForWeb, o.Background = cmp.Or(o.Grid, raster.GridUnion), true, chain == nil, nil
 	}
+	o.PlainInks = (o.KeepProfile && !o.Strip) || o.GreyOrRGB
+	o.ForScreens = raster.Named(r.Format).Writes.ForScreens && !o.PlainInks && o.Bands == nil && !o.Policy.FindsObjects()
 	o.KeepsStages = chain.UserCode() != nil
 
 	r.askForPlanes(&o, chain)
@@ -41,6 +43,7 @@ func (r Recipe) Reading() raster.Options {
 func (r Recipe) askForPlanes(o *raster.Options, chain kernels.Chain) {
 	out := raster.Named(r.Format)
 	o.Planes, o.Whole = r.planes(chain)
+	o.Animates = out.Writes.Animate != nil && !out.Writes.Stacks() && o.Planes == "" && o.Page == 0 && !o.Rearranges() && !r.Cuts()
 	if o.Whole && o.Scale == nil && o.Policy.Depth == samples.EightBits && !out.Writes.Stacks() { // a stack would keep its depth
 		o.Depth = cmp.Or(o.Depth, raster.Depth8)
 	}
@@ -75,7 +78,7 @@ func (r Recipe) askForForms(o *raster.FormOptions, chain kernels.Chain, planes s
 		o.Forms, o.AnyNames = raster.BySeries, !chain.ReadsByName(r.partnerNames()...)
 	} else if slices.ContainsFunc(chain, kernels.Call.AlongZ) || (r.Measures() && planes != raster.AllPlanes) {
 		o.Forms = raster.ByVolume
-	} else if r.IsAuto("compression") && raster.Named(r.Format).Writes.Pages {
+	} else if r.Compression == "" && raster.Named(r.Format).Writes.Pages {
 		o.Forms = raster.ByCoding
 	}
 
@@ -92,7 +95,7 @@ func (r Recipe) levelsSuffice() bool {
 	return !r.FullLevel && o.Project == "" && !strings.Contains(o.Along, "c") && o.GivenNodata() == ""
 }
 
-// holdsPlanes reports whether OUTPUT may get several planes. They become an animation only on request.
+// holdsPlanes reports whether OUTPUT may get several planes. Only frames become an animation without a request.
 func (r Recipe) holdsPlanes() bool {
 	f := raster.Named(r.Format)
 	asked := r.Read.Planes == raster.AllPlanes || r.Read.LastPage > r.Read.Page || (r.Read.Page == 0 && r.Read.AsksForFrames())
@@ -100,7 +103,7 @@ func (r Recipe) holdsPlanes() bool {
 }
 
 // planes returns which planes the job reads as a stack, or "" for a single plane. whole reports
-// whether OUTPUT gets a stack by default. A TIFF in strips gets one only on request.
+// whether even one plane is written as a stack.
 func (r Recipe) planes(chain kernels.Chain) (planes string, whole bool) {
 	o := r.Read
 	compression, _, _ := strings.Cut(r.Compression, ":")
@@ -108,8 +111,7 @@ func (r Recipe) planes(chain kernels.Chain) (planes string, whole bool) {
 	// A chain along z may leave a single plane.
 	stacks := r.holdsPlanes() || r.Format != "" && slices.ContainsFunc(chain, kernels.Call.AlongZ)
 	whole = whole && stacks
-	asked := o.Project != "" || o.AsksForFrames() || r.Read.NamesPlanes() || r.keepsAll(chain)
-	if o.Planes == "" && (whole || asked) && stacks && (o.Geometry == nil || o.Along != "") && (o.Page == 0 || o.LastPage > 0) {
+	if o.Planes == "" && stacks && (o.Geometry == nil || o.Along != "") && (o.Page == 0 || o.LastPage > 0) {
 		return raster.MainPlanes, whole
 	}
 	if o.Planes != "" && o.Project != "" && !r.AlwaysStack { // a single result is an ordinary image

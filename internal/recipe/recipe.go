@@ -2,7 +2,6 @@ package recipe
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 
 	"halorun/internal/metadata"
@@ -30,18 +29,16 @@ type Recipe struct {
 	Patches raster.Patches `json:"patches,omitzero"`
 	BaseURL string         `json:"base_url,omitempty"` // the address of OUTPUT
 	// DPI is the resolution of the result for printing; zero keeps that of INPUT.
-	DPI metadata.Resolution `json:"dpi,omitzero"`
-	// KeepAll is "true" or "false" if the user has said whether to keep all that the result can hold.
-	KeepAll  string `json:"keep_all,omitempty"`
-	NoLevels bool   `json:"-"` // the user has said pyramid=false; only Check uses it
+	DPI      metadata.Resolution `json:"dpi,omitzero"`
+	NoLevels bool                `json:"-"` // the user has said pyramid=false; only Check uses it
 	// FullLevel says that the user has said input-level=0, which is not the default of a leading resize:pixel.
 	FullLevel bool `json:"full_level,omitempty"`
-	// Channels says what three or four channels without names are.
-	Channels samples.ChannelRule `json:"channels,omitempty"`
+	// ChannelsAreColours says that three or four channels without names are RGB and alpha.
+	ChannelsAreColours bool `json:"colours,omitempty"`
+	// ChannelPages leaves channels that a file stores as pages in planes of their own, as statistics list them.
+	ChannelPages bool `json:"channel_pages,omitempty"`
 	// Add has the further columns of a job that Measures.
 	Add objects.Extras `json:"add,omitempty"`
-	// Autos lists the settings whose value is Auto.
-	Autos []string `json:"auto,omitempty"`
 	// Stats replaces the chain by kernels.SurveyStages. Format must be raw, and the job can have no checkpoints.
 	Stats bool `json:"stats,omitempty"`
 	// Meant lists what the user has spelled out, where only notices depend on that: the calls of
@@ -112,51 +109,11 @@ func (r Recipe) OutputKind() *raster.OutputKind { return raster.KindOf(r.Format,
 // OnlyTable reports whether a table is the only result. The chain then ends with the stage that has its lines.
 func (r Recipe) OnlyTable() bool { return r.Format == raster.NoImage }
 
-// KeepsAll reports whether the job keeps all that its result can hold, unless other settings say
-// otherwise. Option keep-all decides that. Without it, partners, named bands or planes, physical
-// units, work along z and a few other settings imply it.
-func (r Recipe) KeepsAll() bool { return r.keepsAll(r.Chain()) }
-
-// keepsAll reports whether option keep-all is set or implied. It takes the parsed chain, since
-// parsing may read files.
-func (r Recipe) keepsAll(chain kernels.Chain) bool {
-	if r.KeepAll != "" {
-		return r.KeepAll == "true"
-	}
-	return r.OnlyTable() || r.Read.NamesPlanes() || r.namesBands(chain) || r.Read.Partners() != nil || r.Read.Unscale ||
-		slices.ContainsFunc(chain.UserCode(), kernels.UserCode.KeepsAll) || chain.Units().Any() ||
-		slices.ContainsFunc(chain, kernels.Call.AlongZ) || r.BlockZ > 0 || r.Read.Reader != nil || r.Read.PixelSize.X > 0 ||
-		raster.Named(r.Format).Scan || raster.Named(r.Format).Writes.WebMap
-}
-
-// namesBands reports whether option bands or a formula has the name of a band.
-func (r Recipe) namesBands(chain kernels.Chain) bool {
-	return r.Read.NamesBands() || chain.NamesBands(r.partnerNames()...)
-}
-
 func (r Recipe) partnerNames() (names []string) {
 	for _, w := range r.Read.Partners() {
 		names = append(names, w.Name)
 	}
 	return names
-}
-
-// FormatFor returns the format of an output with the given name. chosen is option format, or "".
-func (r Recipe) FormatFor(chosen, name string) (string, error) {
-	t := r.Tiling
-	// KeepsAll makes the name .ome.tif count. Other names skip its parse, since a folder may have millions.
-	t.Pyramid = t.Pyramid || strings.Contains(strings.ToLower(name), ".ome.") && r.KeepsAll()
-	return t.FormatFor(chosen, name)
-}
-
-// DropAlpha follows an explicit keep-alpha=false for an output of the given name. It changes the recipe, and
-// so its key, only if alpha would be kept by default.
-func (r *Recipe) DropAlpha(output string) {
-	named := *r
-	named.Format, _ = r.FormatFor(r.Format, output)
-	if named.policy(r.Chain()).Missing == samples.HeedAll {
-		r.Read.Alpha = raster.AlphaDrop
-	}
 }
 
 // Shown returns the operations as users see them before the image is known. Omitted levels have their

@@ -8,16 +8,18 @@ import (
 
 	"halorun/internal/option"
 	"halorun/internal/recipe"
-	"halorun/internal/samples"
+	"halorun/internal/testutil/testfacts"
 )
 
 // spellings are a setting's name, a text, and the spelling that stored keys contain.
 var spellings = [][3]string{
-	{"format", "JPG", "jpeg"}, {"format", ".tif", "tiff"}, {"quality", "077", "77"}, {"quality", "keep", "keep"}, {"quality", "95", ""},
+	{"format", "JPG", "jpeg"}, {"format", ".tif", "tiff"}, {"quality", "077", "77"}, {"quality", "keep", "keep"}, {"quality", "95", "95"},
 	{"compression", "zstd:4", "zstd:4"}, {"geometry", "4x5x3", "4x5x3:0"}, {"page", "02", "2"}, {"bands", "4,3,2", "4,3,2"},
 	{"scale", "0.0,4095", "0,4095"}, {"background", "orange", "#ffa500"}, {"strip", "1", "true"}, {"strip", "gps", "gps"},
-	{"strip", "false", ""}, {"profile", "srgb", "srgb"}, {"profile", "keep", ""}, {"strict", "T", "true"},
-	{"keep-all", "1", "true"}, {"keep-all", "F", "false"}, {"keep-alpha", "true", "true"}, {"keep-alpha", "0", ""},
+	{"strip", "false", ""}, {"profile", "srgb", "srgb"}, {"profile", "keep", "keep"}, {"strict", "T", "true"}, {"salvage", "1", "true"},
+	{"quality", "auto", ""}, {"depth", "AUTO", ""}, {"background", "auto", ""}, {"compression", "auto", ""},
+	{"channels", "measurements", ""}, {"channels", "colours", "colours"},
+	{"keep-all", "1", ""}, {"keep-alpha", "true", "true"}, {"keep-alpha", "0", "false"},
 	{"block", "0256", "256"}, {"pyramid", "1", "true"}, {"pyramid", "false", ""}, {"pyramid-filter", "mode", "mode"},
 	{"patches", "0256", "256,256"}, {"patches", "64,stride=32", "64,32"},
 	{"stack", "Z", "z"}, {"axes", "TZYXC", "tzyxc"}, {"series", "00", "0"}, {"page", "010-20", "10-20"}, {"project", "z:max", "z:max"},
@@ -37,12 +39,43 @@ func TestRecipeKeys(t *testing.T) {
 	}
 	r := recipe.Recipe{Ops: []string{"gray"}, Quality: 7}
 	r.Read.MaxPixels, r.Read.Memory = 8, 9
-	const stored = `"input": "a"
+	const stored = `"background": "auto"
+"channels": "measurements"
+"compression": "auto"
+"depth": "auto"
+"input": "a"
+"keep-all": "true"
 "ops": "[\"gray\"]"
 "quality": "7"
 `
 	if r.Key(map[string]string{"input": "a"}) != sha256.Sum256([]byte(stored)) {
 		t.Error("the key has changed")
+	}
+}
+
+// These keys are those that convert had in 0.6.0, which left out the usual quality and channels=colours.
+func TestKeysInFormerSpelling(t *testing.T) {
+	const first = `"background": "auto"
+`
+	const last = `"compression": "auto"
+"depth": "auto"
+"keep-all": "true"
+"ops": "[]"
+`
+	for stored, r := range map[string]recipe.Recipe{
+		first + "\"channels\": \"measurements\"\n" + last + "\"quality\": \"auto\"\n": {},
+		first + last: {Quality: 95, ChannelsAreColours: true},
+	} {
+		if r.Key(nil) != sha256.Sum256([]byte(stored)) {
+			t.Errorf("the key is not that of\n%s", stored)
+		}
+	}
+}
+
+func TestFormerDefaultsAreRefusedWithTheUpgradeStep(t *testing.T) {
+	err := recipe.SettingNamed("keep-all").Parse(new(recipe.Recipe), "false")
+	if !testfacts.States(err, "depth=8", "bands=1,2,3", "nodata=none") {
+		t.Errorf("got %v", err)
 	}
 }
 
@@ -63,25 +96,4 @@ func FuzzSettings(f *testing.F) {
 			}
 		}
 	})
-}
-
-// Only outputs in blocks that can hold any samples keep all by default.
-func TestDefaultsOfOutputsInBlocks(t *testing.T) {
-	for settings, want := range map[string]bool{
-		"format=tif": false, "format=png": false, "format=dzi": false, "format=tif pyramid=true compression=jpeg": false,
-		"format=tif block=16": true, "format=tif pyramid=true": true, "format=cog": true, "format=ome-tiff": true, "format=ome-zarr-0.4": true,
-	} {
-		var r recipe.Recipe
-		for setting := range strings.FieldsSeq(settings) {
-			name, text, _ := strings.Cut(setting, "=")
-			if err := recipe.SettingNamed(name).Parse(&r, text); err != nil {
-				t.Fatal(err)
-			}
-		}
-		key, o := r.Key(nil), r.Reading()
-		r.DropAlpha("")
-		if (o.Policy.Depth == samples.KeepDepth) != want || (o.Policy.Missing == samples.HeedAll) != want || (r.Key(nil) != key) != want {
-			t.Errorf("%s: %+v", settings, o)
-		}
-	}
 }

@@ -3,6 +3,8 @@ package recipe
 import (
 	"strings"
 	"testing"
+
+	"halorun/internal/raster"
 )
 
 func TestRecipeHelpsUsersOfGDAL(t *testing.T) {
@@ -15,7 +17,7 @@ func TestRecipeHelpsUsersOfGDAL(t *testing.T) {
 	if r.Check() == nil {
 		t.Error("a COG without levels was accepted")
 	}
-	if _, err := r.FormatFor("", "a.cog"); err == nil || !strings.Contains(err.Error(), "format=cog") {
+	if _, err := raster.FormatFor("", "a.cog"); err == nil || !strings.Contains(err.Error(), "format=cog") {
 		t.Error(err)
 	}
 }

@@ -20,10 +20,10 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// written runs a job with option keep-all, and returns its result and its notices.
+// written runs a job, and returns its result and its notices.
 func written(t *testing.T, path, settings string, ops ...string) (result string, notices []string) {
 	t.Helper()
-	r, in, err := openWith(t, path, "keep-all=true "+settings, ops...)
+	r, in, err := openWith(t, path, settings, ops...)
 	must(t, err)
 	defer in.Close()
 	p, err := recipe.Request{Recipe: r}.Describe(in.Info(), in.Reading())
@@ -124,7 +124,7 @@ func TestStripKeepsFacts(t *testing.T) {
 			`<Channel Name="DAPI" Color="65535"/><Plane PositionX="70" PositionY="9"/></Pixels></Image></OME>`),
 	} {
 		facts := func(path string) string {
-			_, r, err := openWith(t, path, "keep-all=true")
+			_, r, err := openWith(t, path, "")
 			must(t, err)
 			defer r.Close()
 			in := r.Info()
@@ -167,7 +167,7 @@ func TestWhiteIsKeptOrNamed(t *testing.T) {
 		named      bool
 	}{{"pgm", "flip", 4095, false}, {"tiff", "flip", 4095, true}, {"png", "flip", 0, true}, {"pgm", "sharpen", 0, true}} {
 		result, notices := written(t, path, "format="+c.format, c.op)
-		_, in, err := openWith(t, result, "keep-all=true")
+		_, in, err := openWith(t, result, "")
 		must(t, err)
 		if white := in.Info().White; white != c.white || strings.Contains(fmt.Sprint(notices), "4095") != c.named {
 			t.Errorf("%+v: white is %v, and the notices are %q", c, white, notices)

@@ -14,7 +14,6 @@ import (
 	"halorun/internal/option"
 	"halorun/internal/raster"
 	"halorun/internal/raster/view"
-	"halorun/internal/samples"
 	"halorun/kernels"
 )
 
@@ -33,7 +32,7 @@ type Setting struct {
 var Settings = sync.OnceValue(func() []Setting {
 	// The queries of the server have always had this order. Later settings come first.
 	order := strings.Fields("format quality subsampling compression dpi block block-z pyramid pyramid-filter geometry stack with-filter " +
-		"grid axes series pixel-size page project input-level bands keep-all unscale channels depth scale nodata background strip " +
+		"grid axes series pixel-size page project input-level bands unscale channels depth scale nodata background strip " +
 		"profile add strict keep-alpha")
 	all := slices.DeleteFunc(slices.Clone(Flags()), func(s Setting) bool { return s.Parse == nil })
 	slices.SortStableFunc(all, func(a, b Setting) int { return slices.Index(order, a.Name) - slices.Index(order, b.Name) })
@@ -60,7 +59,7 @@ func toggle(flag option.Flag, at func(*Recipe) *bool) Setting {
 
 func parseKeepAlpha(r *Recipe, s string) error {
 	keeps, err := option.ParseBool("keep-alpha", s)
-	r.Read.Alpha = map[bool]string{true: raster.AlphaKeep}[keeps] // DropAlpha follows false
+	r.Read.Alpha = map[bool]string{true: raster.AlphaKeep, false: raster.AlphaDrop}[keeps]
 	return err
 }
 
@@ -68,7 +67,7 @@ func parseFormat(s string) (string, error) {
 	if f := raster.Named(strings.ToLower(s)); len(f.Extensions) > 0 || f.IsBare() {
 		return f.Name, nil
 	}
-	format, err := raster.Tiling{Pyramid: true}.FormatFor("", "x."+s)
+	format, err := raster.FormatFor("", "x."+s)
 	if err != nil || strings.Contains(s, "/") {
 		return "", option.Errorf("format", " %.20q: use one of %s", s, strings.Join(raster.OutputKeywords(), ", "))
 	}
@@ -143,17 +142,19 @@ func parseWarpError(s string) (float64, error) {
 	return pixels, nil
 }
 
-func parseChannels(s string) (samples.ChannelRule, error) {
-	rule, ok := map[string]samples.ChannelRule{"colours": samples.AsColours, "measurements": samples.AsMeasurements}[s]
-	if !ok {
-		return rule, option.Errorf("channels", " %.20q: use colours or measurements", s)
+func parseChannels(s string) (areColours bool, _ error) {
+	if s != "colours" && s != "measurements" {
+		return false, option.Errorf("channels", " %.20q: use colours or measurements", s)
 	}
-	return rule, nil
+	return s == "colours", nil
 }
 
-func parseKeepAll(s string) (string, error) {
-	on, err := option.ParseBool("keep-all", s)
-	return strconv.FormatBool(on), err
+// salvageText leaves out the setting for a video, whose reader has it.
+func salvageText(r *Recipe) string {
+	if !r.Read.Salvage || (r.Read.Reader != nil && r.Read.Reader.Salvage) {
+		return ""
+	}
+	return "true"
 }
 
 func parseStrip(r *Recipe, s string) error {
@@ -178,7 +179,7 @@ func profileText(r *Recipe) string {
 	switch {
 	case r.Read.SRGB:
 		return raster.ProfileSRGB
-	case r.Read.KeepProfile && r.Read.Stripped() == metadata.StripAll:
+	case r.Read.KeepProfile:
 		return raster.ProfileKeep
 	}
 	return ""
@@ -187,7 +188,7 @@ func profileText(r *Recipe) string {
 // subsamplingText leaves out 420, unless the quality may choose 444: by keep, or from 90 on in a Deep Zoom.
 func subsamplingText(r *Recipe) string {
 	format, _ := parseFormat(r.Format)
-	mayKeep := r.Quality == raster.KeepQuality || r.IsAuto("quality")
+	mayKeep := r.Quality == raster.KeepQuality || r.Quality == 0
 	mayBe444 := mayKeep || r.Quality >= 90 && (format == "" || format == "dzi" || raster.Named(format).IsBare())
 	if r.Subsampling == raster.Subsampling420 && !mayBe444 {
 		return ""
@@ -197,7 +198,7 @@ func subsamplingText(r *Recipe) string {
 
 // Mean notes that the user has given a setting for this job, so that it gets a notice if it has no effect.
 func (r *Recipe) Mean(setting string) {
-	if setting == "quality" && !r.IsAuto(setting) || setting == "subsampling" {
+	if (setting == "quality" && r.Quality != 0) || setting == "subsampling" {
 		r.Meant = append(r.Meant, setting)
 	}
 }
@@ -225,11 +226,18 @@ func (r Recipe) Settings() map[string]string {
 }
 
 // Key returns a checksum of the settings, of the chain as it is spelled, and of further facts by name.
-// Defaults are left out, so a new setting changes no stored key.
+// A new setting with its default changes no stored key.
 func (r Recipe) Key(facts map[string]string) [32]byte {
-	all := r.Settings()
-	all["ops"] = fmt.Sprintf("%q", kernels.WithoutTimeouts(r.Ops))
+	all := maps.Clone(SpelledOut)
+	maps.Copy(all, r.Settings())
 	maps.Copy(all, facts)
+	return KeyOf(r.Ops, r.InFormerSpelling(all))
+}
+
+// KeyOf returns a checksum of operations and facts.
+func KeyOf(ops []string, facts map[string]string) [32]byte {
+	all := maps.Clone(facts)
+	all["ops"] = fmt.Sprintf("%q", kernels.WithoutTimeouts(ops))
 	var list []byte
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		list = fmt.Appendf(list, "%q: %q\n", name, all[name])

@@ -29,25 +29,23 @@ func described(text string) metadata.Metadata {
 	return metadata.Metadata{EXIF: append(exif, "\x1a\x00\x00\x00\x00\x00\x00\x00"+text+"\x00"...)}
 }
 
-func TestChannelsTakenForRGB(t *testing.T) {
+func TestChannelsAreMixedOnlyIfTheyAreColours(t *testing.T) {
 	hyperstack, _ := pagesFile(t, "ImageJ=1.54\nimages=3\nchannels=3\n", 3)
 	colours, _ := pagesFile(t, omeWith("XYCZT", 1, "Red", "Green", "Blue"), 3)
 	photo := painted(t, raster.Output{Image: metadata.Image{Width: 4, Height: 4, Channels: 3}}, func(x, _, _ int) float64 { return float64(x) })
 	for _, c := range []struct {
 		path, settings, chain string
-		told                  bool
+		bands                 int
 	}{
-		{hyperstack, "keep-all=true", "otsu", true},
-		{hyperstack, "bands=3,2,1", "blur gray", true},
-		{hyperstack, "keep-all=true", "blur", false},
-		{hyperstack, "bands=2", "otsu", false},
-		{colours, "keep-all=true", "otsu", false},
-		{photo, "keep-all=true", "otsu", false},
-		{photo, "axes=yxc", "otsu", true},
+		{hyperstack, "", "otsu", 3},
+		{hyperstack, "channels=colours", "otsu", 1},
+		{colours, "", "otsu", 1},
+		{photo, "", "otsu", 1},
+		{photo, "axes=yxc", "otsu", 3},
+		{photo, "axes=yxc channels=colours", "otsu", 1},
 	} {
-		o := outcomeOf(t, c.path, c.settings, c.chain)
-		if o.names("RGB") != c.told || c.told && o.Output.Channels != 1 {
-			t.Errorf("%s with %s: %d bands, %q", c.chain, c.settings, o.Output.Channels, o.Input.Notices.Lines())
+		if o := outcomeOf(t, c.path, c.settings, c.chain); o.Output.Channels != c.bands {
+			t.Errorf("%s with %s: %d bands, want %d", c.chain, c.settings, o.Output.Channels, c.bands)
 		}
 	}
 }
@@ -65,16 +63,16 @@ func TestChannelsStoredAsAlpha(t *testing.T) {
 		path := painted(t, o, func(_, _, band int) float64 { return float64(band) })
 		f, err := local.OpenInput(t.Context(), path)
 		must(t, err)
-		measure := recipe.Recipe{Format: raster.NoImage, KeepAll: "true", Read: raster.Options{Request: raster.Request{MaxPixels: 1 << 20, Axes: c.axes}}}
+		measure := recipe.Recipe{Format: raster.NoImage, Read: raster.Options{Request: raster.Request{MaxPixels: 1 << 20, Axes: c.axes}}}
 		in, err := raster.Open(f, path, measure.Reading())
 		must(t, err)
 		if got := in.Info(); got.Channels != c.bands || got.Alpha == c.channels || (got.Corrections != nil) != c.channels {
 			t.Errorf("%+v: measures %d bands, alpha %v, %q", c, got.Channels, got.Alpha, got.Corrections)
 		}
 		in.Close()
-		settings := strings.TrimSuffix("keep-all=true axes="+c.axes, " axes=")
-		if run := outcomeOf(t, path, settings, "blur"); !run.Output.Alpha || run.names("channel") != c.channels {
-			t.Errorf("%+v: run has alpha %v, %q", c, run.Output.Alpha, run.Input.Notices.Lines())
+		settings := strings.TrimSuffix("axes="+c.axes, "axes=")
+		if run := outcomeOf(t, path, settings, "blur"); run.Output.Alpha == c.channels {
+			t.Errorf("%+v: the result has alpha %v, %q", c, run.Output.Alpha, run.Input.Notices.Lines())
 		}
 	}
 }
@@ -96,7 +94,7 @@ func TestCalibrationOfImageJ(t *testing.T) {
 		t.Error("the correction is missing")
 	}
 	for _, format := range []string{"tiff", "ome-tiff", "cog", "ome-zarr"} {
-		for _, settings := range []string{"keep-all=true", "unscale=true"} {
+		for _, settings := range []string{"", "unscale=true"} {
 			r, in, err := openWith(t, path, "page=2 format="+format+" "+settings)
 			must(t, err)
 			result, _ := resultOf(t, r, in)
@@ -136,7 +134,7 @@ func TestEscapedUnits(t *testing.T) {
 func TestMissingColourIsNamed(t *testing.T) {
 	var m metadata.Metadata
 	m.Geo, _ = metadata.GDAL{Items: [][2]string{{"NODATA_VALUES", "0"}}}.Tags()
-	if o := outcomeOf(t, blank(t, "tiff", m), "keep-all=true", "blur"); !o.names("NODATA_VALUES") {
+	if o := outcomeOf(t, blank(t, "tiff", m), "", "blur"); !o.names("NODATA_VALUES") {
 		t.Error(o.Input.Notices.Lines())
 	}
 }
@@ -176,7 +174,7 @@ func TestBandsOfJPEG2000KeepWhatIsTheirs(t *testing.T) {
 		const vrt = `<VRTDataset rasterXSize="1" rasterYSize="1"><VRTRasterBand dataType="UInt16" band="1"><SimpleSource>
 			<SourceFilename relativeToVRT="1">a.jp2</SourceFilename><SourceBand>%d</SourceBand></SimpleSource></VRTRasterBand></VRTDataset>`
 		must(t, os.WriteFile(path+".vrt", fmt.Appendf(nil, vrt, i+1), 0o666))
-		through := outcomeOf(t, path+".vrt", "keep-all=true", "")
+		through := outcomeOf(t, path+".vrt", "", "")
 		if through.at(0, 0, 0) != o.at(0, 0, 0) || !o.corrects("order of bands in JPEG 2000") {
 			t.Errorf("%s is %v in a VRT; %q", name, through.at(0, 0, 0), o.Corrections())
 		}
@@ -185,7 +183,7 @@ func TestBandsOfJPEG2000KeepWhatIsTheirs(t *testing.T) {
 
 func TestFurtherCodestreamsAreNamed(t *testing.T) {
 	for n := 1; n < 3; n++ {
-		o := outcomeOf(t, fileOf(t, "a.jpx", jp2Signature+strings.Repeat(box("jp2c", flatStream), n)), "keep-all=true", "")
+		o := outcomeOf(t, fileOf(t, "a.jpx", jp2Signature+strings.Repeat(box("jp2c", flatStream), n)), "", "")
 		if o.names("other images") != (n > 1) {
 			t.Errorf("%d codestreams: %q", n, o.Input.Notices.Lines())
 		}
@@ -209,7 +207,7 @@ func TestWaveletLevelsKeepTheirPlace(t *testing.T) {
 		{"", "thumbnail:fit=16x16"}, {"", "thumbnail:fill=8x8,filter=area"}, {"input-level=auto", "resize:width=13,filter=linear"},
 		{"input-level=1", ""}, {"input-level=3", ""}, {"input-level=0", "resize:pixel=4m"},
 	} {
-		o := outcomeOf(t, path, "keep-all=true format=tiff "+c[0], c[1])
+		o := outcomeOf(t, path, "format=tiff "+c[0], c[1])
 		x, y := o.Output.Width/2, o.Output.Height/2
 		east, north := o.Output.Image.Transform().At(float64(x)+0.5, float64(y)+0.5)
 		const tenth = 77 // of a pixel along both axes

@@ -29,8 +29,8 @@ func (r Recipe) missingRules(in raster.Info, chain kernels.Chain) kernels.Holes 
 	writes := raster.Named(r.Format).Writes
 	apart := writes.Masks != raster.NoMasks || !writes.AnyBands
 	return kernels.Holes{
-		Keep: r.keepsAll(chain), Masked: in.Mask == metadata.MaskIsNodata, AlphaIsMask: in.Mask == metadata.MaskIsAlpha,
-		AddsAlpha: apart && raster.HoldsAlpha(r.alphaFormat()),
+		AlphaIsMask: in.Mask == metadata.MaskIsAlpha,
+		AddsAlpha:   apart && raster.HoldsAlpha(r.alphaFormat()),
 	}
 }
 

@@ -14,19 +14,10 @@ import (
 
 // opacity says what the Step does with alpha.
 type opacity struct {
-	used  bool // plan.mix adds stages that keep or flatten alpha
-	marks bool // transparent pixels get the value of missing samples
-	loss  loss
+	used    bool // plan.mix adds stages that keep or flatten alpha
+	marks   bool // transparent pixels get the value of missing samples
+	ignored bool // the colours stay as they are stored
 }
-
-// loss says how alpha is left out without a background of the user's.
-type loss int
-
-const (
-	notLost    loss = iota
-	ignored         // the colours stay as they are stored
-	multiplied      // the colours are put in front of black
-)
 
 // OnGround is the notice that Policy.Ground has replaced alpha.
 var OnGround = notice.Of("alpha dropped: transparent parts were laid on white").Use("background=COLOUR", "{} chooses the colour")
@@ -82,11 +73,8 @@ func (p *plan) chooseAlpha() error {
 	l, o := p.l, p.o
 	keeps := o.keepsAlpha() && (o.Policy.AlphaFor == nil || slices.Contains(o.Policy.AlphaFor, p.Type))
 	has := l.Alpha > 0 || l.Key != nil || l.ClearPalette && p.Palette == nil
-	switch {
-	case p.expands && l.Palette == nil: // as in libtiff
+	if p.expands && l.Palette == nil { // as in libtiff
 		has = false
-	case o.DropsAlpha() && p.libtiffMultiplies():
-		p.opacity.loss, p.o.Background = multiplied, new(colour.RGB)
 	}
 	switch {
 	case p.maskIsAlphaByDefault():
@@ -105,9 +93,9 @@ func (p *plan) chooseAlpha() error {
 		p.o.Background = o.Policy.Ground
 		p.Notices.Add(OnGround)
 	default:
-		p.opacity.loss = ignored
+		p.opacity.ignored = true
 	}
-	p.opacity.used = has && p.opacity.loss != ignored
+	p.opacity.used = has && !p.opacity.ignored
 	p.Alpha = p.opacity.used && keeps
 	if p.Alpha && p.Mask == maskIsOpacity && !o.asksForAlpha() {
 		p.Mask = metadata.MaskIsAlpha
@@ -121,14 +109,6 @@ func (p *plan) checkBackground() error {
 		return option.Errorf("background", ": an image of %d bands has no colours; use black, white or a grey", n)
 	}
 	return nil
-}
-
-// libtiffMultiplies reports whether the image is read in the manner of libtiff, which multiplies
-// 8-bit RGB by straight alpha.
-func (p *plan) libtiffMultiplies() bool {
-	isPlain := p.usual && !p.Chosen && !p.keeps && p.o.Scale == nil && p.Type == dtype.Uint8
-	isStraightRGBA := p.l.Colours == 3 && p.l.Alpha == 4 && !p.l.Associated
-	return isPlain && isStraightRGBA && p.l.Manner == Libtiff
 }
 
 // maskIsAlphaByDefault applies Policy.Mask to a file that has a mask and no nodata value.
@@ -180,8 +160,6 @@ func (p *plan) alphaChain(to dtype.Type) *chain {
 	case to == l.Type && l.white() == opaque:
 	case to == dtype.Uint8 && l.Type == dtype.Uint16 && l.Bits < 16 && p.o.Scale == nil:
 		c.add(to, 1, shifted(l.Bits-8))
-	case to == dtype.Uint8 && l.Type == dtype.Uint16 && l.Manner == Libpng:
-		c.add(to, 1, byTable(l.Type, to, func(v int) float64 { return float64(v / 257) }))
 	default:
 		c.add(to, 1, scaled(l.Type, to, Scale{0, l.white()}, false))
 	}
@@ -211,7 +189,7 @@ func (p *plan) mix(wide bool) {
 	}
 	m.clear = m.opaque
 	if wide { // colours keep their bytes wherever alpha becomes 255
-		m.clear = map[bool]float64{false: 255 << 8, true: 255*257 - 128}[p.rounds()]
+		m.clear = 255 << 8
 	}
 	for i := range max(c.bands, 3) { // grey may become RGB
 		m.multiplied = append(m.multiplied, m.associated && p.Picked[i%len(p.Picked)] <= p.l.Bands-p.l.Extra)

@@ -73,7 +73,7 @@ func TestPaletteStaysIfOnlyNodataIsClear(t *testing.T) {
 		l.Palette = slices.Repeat(metadata.Palette{metadata.Opaque([3]byte{0, 0, 200})}, 256)
 		l.Palette[clear].A, l.ClearPalette = 0, true
 		l.Nodata = "0"
-		s, err := New(l, Options{Policy: Policy{Depth: KeepDepth, Palette: KeepIndexes, Alpha: KeepAlpha, Missing: HeedAll, KeepsAll: true}})
+		s, err := New(l, Options{Policy: Policy{Depth: KeepDepth, Palette: KeepIndexes, Alpha: KeepAlpha, Missing: HeedAll}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -38,7 +38,7 @@ func (p *plan) invert() {
 		if p.plain() && l.Bits < 8 && !l.Padded && 255%white == 0 {
 			p.colours.from.gain = byte(255 / white)
 		} else {
-			half := map[Manner]int{Libtiff: white / 2}[l.Manner]
+			half := map[bool]int{true: white / 2}[l.AsLibtiff && l.Type == dtype.Uint8]
 			p.each(dtype.Uint8, byTable(l.Type, l.Type, func(v int) float64 { return float64((min(v, white)*255 + half) / white) }))
 		}
 		// One bit is black and white, not a number, in a fax and for an OUTPUT that holds only pictures.
@@ -98,19 +98,11 @@ func (p *plan) convert() {
 	}
 }
 
-// rounds reports whether 16 bits become 8 by rounding.
-func (p *plan) rounds() bool {
-	return p.l.Manner == Libtiff && p.l.Bits == 16 && (len(p.Picked) > 1 || p.Narrowed)
-}
-
 // reduce adds the stage from up to 16 bits to 8.
 func (p *plan) reduce() {
-	switch c := &p.colours; {
-	case p.rounds():
-		p.each(dtype.Uint8, roundedBytes)
-	case p.l.Bits == 16 && p.plain():
+	if c := &p.colours; p.l.Bits == 16 && p.plain() {
 		c.from.upper, c.from.size, c.kind = true, 1, dtype.Uint8
-	default:
+	} else {
 		p.each(dtype.Uint8, shifted(p.l.Bits-8))
 	}
 	p.white, p.Gain = 255, 0

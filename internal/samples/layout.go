@@ -64,20 +64,8 @@ type Layout struct {
 	NoColours error // the bands are neither grey nor RGB
 	Unknown   bool  // NoColours always refuses the image: it has colours that cannot be converted
 
-	Manner Manner
+	AsLibtiff bool // stretched samples are rounded, and 1 bit may be a mask
 }
-
-// Manner is a way to reduce samples to 8 bits. Each format has that of the library with which OpenCV reads it.
-type Manner int
-
-const (
-	// Netpbm takes the upper 8 of 16 bits.
-	Netpbm Manner = iota
-	// Libpng also rounds alpha of 16 bits down beside scaled colours.
-	Libpng
-	// Libtiff rounds colours of 16 bits, but not grey. It multiplies RGB by alpha that is dropped.
-	Libtiff
-)
 
 // Bytes returns the Layout of grey or RGB with 8 bits, perhaps with alpha as the last of the bands.
 func Bytes(bands int, alpha bool) Layout {

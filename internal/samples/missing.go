@@ -93,7 +93,6 @@ func (p *plan) chooseNodata() error {
 	if m.masks = text == File || text == "" && (!p.usual || rules.Missing != IgnoreInPhotos); m.masks {
 		text = string(p.Tag)
 	}
-	p.Unheeded = !m.masks && rules.Depth != GreyOrRGB
 	v, ok := dtype.Nodata(text).Value()
 	isLong := ok && !l.Type.IsFloat() && l.Bits == 64 && math.Abs(v) >= 1<<53
 	own, tagged := p.Tag.Value()
@@ -105,9 +104,6 @@ func (p *plan) chooseNodata() error {
 		}
 		p.widen()
 		return nil
-	case differs && p.o.Nodata == "" && p.Unheeded:
-		p.Notices.Add(notice.Dropped.Of("GDAL's values for missing samples dropped: they differ between the bands").
-			Keeps("nodata=file", "such samples missing"))
 	case !ok && p.o.Nodata == File && !l.Masked && !p.opacity.marks:
 		p.Notices.Add(notice.Missing.Of("no sample counts as missing: the file has neither GDAL's value for missing samples nor a mask"))
 	case ok && tagged && !math.IsNaN(own) && !sameNodata(l.Type, own, v): // NaN stays missing
@@ -218,10 +214,8 @@ func (p *plan) chooseMask() {
 	}
 	switch {
 	case !p.l.Masked || p.UsesMask():
-	case p.Unheeded && p.o.Nodata != "":
+	case !m.masks && p.o.Policy.Depth != GreyOrRGB:
 		p.Notices.Add(MaskDropped().Use("nodata=file", "{} keeps it"))
-	case p.Unheeded:
-		p.Notices.Add(MaskDropped().Keeps("nodata=file", "it"))
 	default:
 		p.Notices.Add(MaskDropped())
 	}
@@ -262,13 +256,12 @@ func SpareIndex(palette metadata.Palette, t dtype.Type) float64 {
 // correctNodata names what earlier versions did differently.
 func (p *plan) correctNodata() {
 	m, o := p.missing, p.o
-	wasIgnored := m.any() && o.Nodata == "" && p.usual && o.Policy.Missing != HeedAll
 	convertsMasked := p.Mask == metadata.MaskIsNodata && m.origin == declared && p.keeps && p.Converted
 	widened := o.Policy.Use == ToFloats && (m.origin == unified || convertsMasked)
 	switch {
 	case m.origin == perBand:
 		p.Corrections = append(p.Corrections, nodataOfBands)
-	case wasIgnored || widened:
+	case widened:
 		p.Corrections = append(p.Corrections, respectedNodata)
 	}
 }

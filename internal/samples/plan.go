@@ -28,9 +28,6 @@ type plan struct {
 func New(l Layout, o Options) (*Step, error) {
 	if o.Policy.Depth == GreyOrRGB {
 		o.Depth, o.Nodata = "", ""
-		if o.Policy.Missing == HeedNodata {
-			o.Policy.Missing = IgnoreInPhotos
-		}
 	}
 	if o.Nodata == None {
 		l.Nodata, l.Nodatas, l.Masked = "", nil, false
@@ -98,7 +95,7 @@ func (p *plan) chooseBands() error {
 	if wantsIndexes && p.keeps && o.Scale == nil && slices.Equal(p.Picked, []int{1}) {
 		p.keepIndexes()
 	}
-	lostByFormat := o.Policy.KeepsAll && o.Depth == "" && !o.Policy.Holds.Palette && !o.Policy.Holds.Lossy && !l.GreyPalette
+	lostByFormat := o.Policy.Depth != GreyOrRGB && o.Depth == "" && !o.Policy.Holds.Palette && !o.Policy.Holds.Lossy && !l.GreyPalette
 	if l.Palette != nil && p.expands && (p.keeps || lostByFormat) {
 		p.Notices.Add(notice.Palette.Of("the indexes of the palette became %s", map[bool]string{false: "RGB", true: "grey"}[l.GreyPalette]).
 			Use("bands=1", "{} gives the indexes, as calc needs them; resize keeps them with filter=nearest-exact"))
@@ -172,7 +169,7 @@ func (p *plan) clearsOnlyNodata() bool {
 			return false
 		}
 	}
-	return ok && p.o.Policy.KeepsAll && p.o.Nodata == "" && !p.o.asksForAlpha() && p.o.Background == nil
+	return ok && p.o.Nodata == "" && !p.o.asksForAlpha() && p.o.Background == nil
 }
 
 func (p *plan) chooseType() error {
@@ -207,10 +204,8 @@ func (p *plan) noteLostBits(n notice.Notice) {
 	case p.o.Policy.Depth == GreyOrRGB, p.o.Policy.Holds.OnlyBytes():
 	case p.expands:
 		n = n.Use("depth=keep", "{} keeps the samples if option bands chooses them")
-	case p.o.Depth != "":
-		n = n.Use("depth=keep", "{} keeps the samples as they are")
 	default:
-		n = n.Keeps("depth=keep", "the samples as they are")
+		n = n.Use("depth=keep", "{} keeps the samples as they are")
 	}
 	p.Notices.Add(n)
 }
@@ -221,7 +216,7 @@ func (p *plan) build() {
 	l, o := p.l, p.o
 	reduces := l.Type == dtype.Uint16 && p.Type == dtype.Uint8 && o.Scale == nil && !p.expands
 	allValid := !p.missing.any() && !p.UsesMask()
-	mixesFirst := reduces && l.Bits == 16 && allValid && p.opacity.loss != multiplied
+	mixesFirst := reduces && l.Bits == 16 && allValid
 	keepsStraightAlpha := p.Alpha && l.Alpha > 0 && !l.Associated
 	plainColours := !l.Inverted && !p.expands && p.white == l.Type.White()
 	// Alpha that needs no rule of its own is one more band.
@@ -258,20 +253,14 @@ func (p *plan) dropped() (notices notice.List) {
 	switch {
 	case p.Chosen:
 		return nil
-	case hasAlpha && p.opacity.loss == multiplied:
-		notices.Add(notice.AlphaDropped.Of("alpha dropped: the colours were multiplied by it, so transparent parts became black"))
-	case hasAlpha && (p.opacity.loss == ignored || p.expands && l.Palette == nil):
+	case hasAlpha && (p.opacity.ignored || p.expands && l.Palette == nil):
 		notices.Add(metadata.NoAlpha())
 	}
 	switch {
 	case others > 0 && l.Colours == 4:
 		notices.Addf("spot colours dropped: only cyan, magenta, yellow and black were converted")
 	case others > 0:
-		n := notice.Of("band %d dropped: the file does not call it alpha", l.Bands).Use(fmt.Sprint("bands=", l.Bands), "{} reads it")
-		if p.o.Policy.Holds.AnyBands && p.o.Depth == "" && p.o.Scale == nil && !l.Unknown {
-			n = n.Keeps("depth=keep", "all bands")
-		}
-		notices.Add(n)
+		notices.Add(notice.Of("band %d dropped: the file does not call it alpha", l.Bands).Use(fmt.Sprint("bands=", l.Bands), "{} reads it"))
 	}
 	return notices
 }

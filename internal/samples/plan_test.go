@@ -32,7 +32,6 @@ func withPalette(l *Layout) {
 
 func withNodata(n dtype.Nodata) func(*Layout) { return func(l *Layout) { l.Nodata = n } }
 func withBits(n int) func(*Layout)            { return func(l *Layout) { l.Bits, l.Padded = n, true } }
-func withManner(m Manner) func(*Layout)       { return func(l *Layout) { l.Manner = m } }
 
 func TestRefusedSamples(t *testing.T) {
 	picture, scale := Policy{Depth: GreyOrRGB}, &Scale{0, 9}
@@ -87,8 +86,8 @@ func TestAlphaAndMasks(t *testing.T) {
 			layoutOf(u16, 2, withAlpha, withBits(12)), Options{Alpha: Keep}, row{16, 31}, row{1, 1}, u8, "", "12 scale",
 		},
 		"scaled alpha of a PNG": {
-			layoutOf(u16, 2, withAlpha, withManner(Libpng)), Options{Alpha: Keep, Scale: &Scale{0, 255}},
-			row{9, 513}, row{9, 1}, u8, "", "",
+			layoutOf(u16, 2, withAlpha), Options{Alpha: Keep, Scale: &Scale{0, 255}},
+			row{9, 513}, row{9, 2}, u8, "", "",
 		},
 		"channel beside associated alpha": {
 			layoutOf(u8, 3, extra, associated), Options{Policy: heedAll}, row{10, 51, 10}, row{50, 10, 51}, u8, "", "",
@@ -120,13 +119,12 @@ func TestColoursOfInksAndInvertedSamples(t *testing.T) {
 		"4 bits":            {layoutOf(u8, 1, withBits(4)), Options{}, row{1, 15}, row{17, 255}, u8, "", ""},
 		"4 bits, scaled":    {layoutOf(u8, 1, withBits(4)), Options{Scale: scale}, row{1, 15}, row{1, 15}, u8, "", ""},
 		"4 bits, unscaled":  {layoutOf(u8, 1, withBits(4)), Options{Unscale: []metadata.Meaning{{Scale: 2}}}, row{3}, row{6}, f32, "", ""},
-		"RGB of libtiff":    {layoutOf(u16, 3, withManner(Libtiff)), Options{}, row{255, 0, 0}, row{1, 0, 0}, u8, "", "16"},
 		"12 bits of libtiff": {
-			layoutOf(u16, 3, withManner(Libtiff), withBits(12)), Options{}, row{4095, 16, 0}, row{255, 1, 0}, u8, "", "12",
+			layoutOf(u16, 3, withBits(12)), Options{}, row{4095, 16, 0}, row{255, 1, 0}, u8, "", "12",
 		},
 		"fourth band of a TIFF": {
 			layoutOf(u8, 4, func(l *Layout) { l.Colours, l.NoColours = 3, nil }), Options{Policy: Policy{Holds: Capacity{AnyBands: true}}},
-			row{1, 2, 3, 4}, row{1, 2, 3}, u8, "", "bands=4 depth=keep",
+			row{1, 2, 3, 4}, row{1, 2, 3}, u8, "", "bands=4",
 		},
 	} {
 		c.check(t, name)
@@ -181,7 +179,6 @@ func TestMissingSamplesStayApartFromValidOnes(t *testing.T) {
 		"bits of 16":    {layoutOf(u16, 1, withNodata("1")), bits, row{1, 65535}, row{nan, 65535}, f32, "nan", "nan"},
 		"bits of 32":    {layoutOf(dtype.Int32, 1, withNodata("1")), bits, row{1, 1<<30 + 1}, row{nan, 1<<30 + 1}, f64, "nan", "nan"},
 		"bits of float": {layoutOf(f32, 1, withNodata("1")), bits, row{1, 2}, row{nan, 2}, f32, "nan", "nan"},
-		"unheeded":      {layoutOf(u8, 3, differing), Options{}, row{1, 2, 3}, row{1, 2, 3}, u8, "", "nodata=file"},
 		"replaced":      {layoutOf(u8, 3, differing), Options{Nodata: "9"}, row{1, 2, 3}, row{1, 2, 3}, u8, "9", ""},
 		"scaled to 16": {
 			layoutOf(f32, 1, withNodata("-9")), Options{Nodata: File, Scale: &Scale{0, 65535}, Depth: Sixteen},
@@ -229,14 +226,13 @@ func TestLongNodataIsOnlyPassedOnByCopies(t *testing.T) {
 func TestPaletteWithClearNodataStaysOnlyIfNothingNeedsAlpha(t *testing.T) {
 	for name, change := range map[string]func(*Layout, *Options){
 		"without nodata": func(l *Layout, _ *Options) { l.Nodata = "" },
-		"older rules":    func(_ *Layout, o *Options) { o.Policy.KeepsAll = false },
 		"another nodata": func(_ *Layout, o *Options) { o.Nodata = "1" },
 		"alpha":          func(_ *Layout, o *Options) { o.Alpha = Keep },
 		"background":     func(_ *Layout, o *Options) { o.Background = new(colour.RGB) },
 	} {
 		l, o := layoutOf(u8, 1, withPalette, withNodata("0")), Options{Policy: heedAll}
 		l.Palette[0].A, l.ClearPalette = 0, true
-		o.Policy.Palette, o.Policy.KeepsAll = KeepIndexes, true
+		o.Policy.Palette = KeepIndexes
 		change(&l, &o)
 
 		if s, err := New(l, o); err != nil || s.Indexes {

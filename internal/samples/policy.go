@@ -8,8 +8,8 @@ import (
 )
 
 // Policy says what happens to depth, alpha, missing samples, palettes and channels, unless an option says otherwise.
-// It is all that a reader knows of a job. The zero value treats an image like a photograph. In each rule, a greater
-// value keeps more. Package recipe has the table that chooses the rules.
+// It is all that a reader knows of a job. The zero value, which features and viewers use, treats an image like a
+// photograph. In each rule, a greater value keeps more. Package recipe chooses the rules.
 type Policy struct {
 	Depth DepthRule
 	Alpha AlphaRule
@@ -18,11 +18,10 @@ type Policy struct {
 	Missing MissingRule
 	Mask    MaskRule // with HeedAll
 	Palette PaletteRule
-	// LeastBands makes the channels that a file stores as pages the bands of one plane, if a page has fewer bands than this.
-	LeastBands int
-	Channels   ChannelRule
-	// KeepsAll ends the rules that only older jobs need, so that all formats give the same samples.
-	KeepsAll bool
+	// JoinsChannels makes the channels that a file stores as pages the bands of one plane.
+	JoinsChannels bool
+	// AreMeasurements says that bands which the file or the user calls channels are neither colours nor alpha.
+	AreMeasurements bool
 
 	Use     Use
 	Meaning Meaning
@@ -70,11 +69,10 @@ type MissingRule int
 // The values of MissingRule.
 const (
 	IgnoreInPhotos MissingRule = iota // only in images that are not grey or RGB of up to 16 bits
-	HeedNodata                        // always; masked pixels become nodata
 	HeedAll                           // always; without a nodata value, the mask follows the MaskRule
 )
 
-// MaskRule says what a file's mask becomes, unless the caller only picks pixels. Alpha keeps all samples, but only some
+// MaskRule says what a file's mask becomes, unless the caller only picks pixels. Alpha leaves the samples as they are, but only some
 // operations leave out what it hides. A value for missing samples changes the valid samples of that value.
 type MaskRule int
 
@@ -94,15 +92,6 @@ const (
 	RefuseIndexes                // an error, since the caller would average the indexes
 	KeepIndexes                  // the indexes and Step.Palette, unless alpha needs the colours
 	KeepClearIndexes             // also with transparent colours
-)
-
-// ChannelRule says what bands are that the file or the user calls channels, although they could be colours and alpha.
-type ChannelRule int
-
-// The values of ChannelRule.
-const (
-	AsColours      ChannelRule = iota // three without names are RGB, and alpha is what the tags of a TIFF say; with a notice
-	AsMeasurements                    // none is a colour or alpha
 )
 
 // Use says what the caller first does with the samples.
@@ -143,15 +132,6 @@ func (c Capacity) OnlyBytes() bool { return !c.Type(dtype.Uint16) && !c.Type(dty
 
 // Labels returns the policy that gives the stored numbers of objects or classes.
 func Labels() Policy { return Policy{Depth: StoredValue, Palette: KeepClearIndexes, Meaning: Classes} }
-
-// With returns the policy with the rules of another one, where those keep more.
-func (p Policy) With(other Policy) Policy {
-	p.Depth, p.Alpha = max(p.Depth, other.Depth), max(p.Alpha, other.Alpha)
-	p.Missing, p.Mask = max(p.Missing, other.Missing), max(p.Mask, other.Mask)
-	p.Palette, p.Meaning = max(p.Palette, other.Palette), max(p.Meaning, other.Meaning)
-	p.LeastBands, p.Channels = max(p.LeastBands, other.LeastBands), max(p.Channels, other.Channels)
-	return p
-}
 
 // FindsObjects reports whether the caller looks for objects, rather than getting them numbered.
 func (p Policy) FindsObjects() bool { return p.Meaning != Levels && p.Depth != StoredValue }

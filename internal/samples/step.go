@@ -21,7 +21,6 @@ type Step struct {
 	Tag         dtype.Nodata
 	OwnNodata   []dtype.Nodata
 	Mask        metadata.MaskUse
-	Unheeded    bool        // the file's value and mask do not count, but would with Options.Nodata File
 	Notices     notice.List // for the user: what was changed or dropped
 	Corrections []string    // name the reasons why earlier versions delivered other samples
 

@@ -29,7 +29,7 @@ func TestEachBandKeepsItsHoles(t *testing.T) {
 			l.Nodatas = append(l.Nodatas, rapid.SampledFrom([]dtype.Nodata{"", "0", "1", kind.Spare()}).Draw(t, "nodata"))
 		}
 		o := rapid.SampledFrom([]Options{
-			{Nodata: File}, {Nodata: None}, {Policy: Policy{Depth: KeepDepth, Missing: HeedNodata, Use: ToFloats}}, {Scale: &Scale{0, 7}, Policy: Policy{Missing: HeedNodata}},
+			{Nodata: File}, {Nodata: None}, {Policy: Policy{Depth: KeepDepth, Missing: HeedAll, Mask: MaskAsValue, Use: ToFloats}}, {Scale: &Scale{0, 7}, Policy: Policy{Missing: HeedAll, Mask: MaskAsValue}},
 			{Depth: Keep, Nodata: File, Policy: Policy{Depth: StoredValue}},
 		}).Draw(t, "options")
 		o.Bands = rapid.SliceOfN(rapid.IntRange(1, l.Bands), 0, 2).Draw(t, "picked")
@@ -66,7 +66,7 @@ func TestEachBandKeepsItsHoles(t *testing.T) {
 // Integers of 64 bits beside the value are valid, although a float64 cannot tell them from it.
 func TestFloatsOfLongIntegers(t *testing.T) {
 	l := Layout{Type: dtype.Int64, Bits: 64, Bands: 1, Colours: 1, Nodata: "-9223372036854775806"}
-	s, err := New(l, Options{Policy: Policy{Depth: KeepDepth, Missing: HeedNodata, Use: ToFloats}})
+	s, err := New(l, Options{Policy: Policy{Depth: KeepDepth, Missing: HeedAll, Mask: MaskAsValue, Use: ToFloats}})
 	if err != nil {
 		t.Fatal(err)
 	}

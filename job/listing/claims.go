@@ -109,6 +109,9 @@ func (l *Lister) Former(out string) string {
 // keptName returns the output of an image that an earlier run has given one. If the image that had
 // its usual name is gone, it takes that once its own result is removed. Until then, Warn names both.
 func (l *Lister) keptName(in source, usual, kept string) string {
+	if l.pattern.Masks && filepath.Ext(usual) != filepath.Ext(kept) { // 0.6.0 gave them a lossy format
+		return usual
+	}
 	if usual == kept || l.pattern.Keys {
 		return kept
 	}

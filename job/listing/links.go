@@ -56,7 +56,7 @@ func (c *Catalog) mayJoin(path string) bool {
 		return false
 	}
 	o := c.Reading(path)
-	return o.Planes != "" || o.Rearranges() || o.Policy.LeastBands > 0
+	return o.Planes != "" || o.Rearranges() || o.Policy.JoinsChannels
 }
 
 // joins reports whether the input is one file of an OME-TIFF in several, and stands for all of

@@ -358,7 +358,7 @@ func (l *Lister) out(in source) (string, *Clash) {
 		if input := l.inputs.Path(l.files.Get(f).input); input != "" {
 			return "", &Clash{Why: notice.Textf("its output %s would overwrite the input %s%s", out, input, leaveOutResults(in.In, out))}
 		}
-		if format, _ := l.pattern.Tiling.FormatFor(l.pattern.format, out); isFolder && !raster.Named(format).Folder {
+		if format, _ := raster.FormatFor(l.pattern.format, out); isFolder && !raster.Named(format).Folder {
 			return "", &Clash{Why: notice.Textf("its output %s is a folder", out), Isolated: true}
 		}
 		l.files.Put(f).output = l.outputs.Add(l.Spelled(out))

@@ -35,6 +35,7 @@ type Pattern struct {
 	ByReader bool
 	Loose    bool // the outputs are cut into plain files, so those of OME-TIFF and Zarr are TIFFs
 
+	Masks  bool // the outputs are masks
 	InZarr bool // the inputs are parts of a Zarr, such as its labels
 
 	groups *Grouping
@@ -150,7 +151,7 @@ func (p *Pattern) IsOrderFree() bool { return p.named && !p.counts }
 func (p *Pattern) joinsPages(in string) bool {
 	first, _ := p.Name(in, 1, 1) // the Lister reports errors
 	second, _ := p.Name(in, 2, 2)
-	format, _ := p.Tiling.FormatFor(p.format, first)
+	format, _ := raster.FormatFor(p.format, first)
 	return first == second && !p.describes && !p.Loose && raster.Named(format).HoldsPages()
 }
 
@@ -269,7 +270,7 @@ func (p *Pattern) clean(text string) (string, error) {
 func (p *Pattern) split(name string) (stem, ext string) {
 	format := ""                                                          // each input decides
 	if end := p.parts[len(p.parts)-1].text; p.format != "" || end != "" { // wording the error for each name is slow
-		format, _ = p.Tiling.FormatFor(p.format, end)
+		format, _ = raster.FormatFor(p.format, end)
 	}
 	stem, ext = raster.SplitName(name, p.Loose || p.Tiling.Asked() || raster.Output{Format: format}.InChunks())
 	if p.ByReader && raster.ByExtension(name).Scan && !raster.Named(format).Scan {
@@ -290,7 +291,7 @@ func (p *Pattern) ext(in string) string {
 	if p.Loose {
 		in = strings.NewReplacer("ome.", "", "zarr", "tif", "nii.gz", "tif", "nii", "tif").Replace(in)
 	}
-	format := cmp.Or(p.format, p.Tiling.DefaultFormat(in))
+	format := cmp.Or(p.format, p.Tiling.DefaultFormat(in, p.Masks))
 	if own, _ := raster.FormatOf("x." + in); (own == format && own != "jpeg") || raster.Named(format).Fits(in) { // .jfif becomes .jpg
 		return in
 	}

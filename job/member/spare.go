@@ -32,7 +32,7 @@ type SpareReport struct {
 func spareMain(ctx context.Context) error {
 	var order SpareOrder
 	if err := json.NewDecoder(os.Stdin).Decode(&order); err != nil || order.Code == nil {
-		return errors.New("this process is started by 'halorun run --spare'; run that instead")
+		return errors.New("this process is started by 'halorun convert --spare'; run that instead")
 	}
 	answer := json.NewEncoder(os.Stdout)
 	os.Stdout = os.Stderr // for what the code prints

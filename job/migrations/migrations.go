@@ -8,11 +8,14 @@ package migrations
 import (
 	"bytes"
 	"context"
+	"maps"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"halorun/internal/raster"
 	"halorun/internal/raster/links"
+	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/launcher/jobs"
 	"halorun/ranks/folder"
@@ -29,14 +32,35 @@ type Present struct {
 	Partners links.Partners // as in Job.With
 	// SettingsOf returns the settings that some flags stand for. It may be nil.
 	SettingsOf func(flags map[string][]string) map[string]string
+	Former     Former
+}
+
+// Former names the job whose defaults the present one has taken.
+type Former struct {
+	ID     string
+	IsLost bool // no flags can say them
 }
 
 // Upgrade changes the record of an earlier job with the same INPUT and OUTPUT to what this release would have stored.
 func (now Present) Upgrade(ctx context.Context, old *jobs.Job) {
-	if old.Version == now.Job.Version {
+	Defaults(old, now.SettingsOf)
+	if old.Version != now.Job.Version {
+		now.describeFiles(ctx, old)
+	}
+	if old.ID != now.Former.ID {
 		return
 	}
-	now.settingsFromFlags(old)
+	old.Ops, old.Settings = now.Job.Ops, now.Settings
+	maps.DeleteFunc(old.Revisions, func(name string, _ int) bool { // of faults that only the former defaults had
+		return strings.HasPrefix(name, "corrected ") && now.Job.Revisions[name] == 0
+	})
+	if now.Former.IsLost {
+		old.Revisions = recipe.Revisions(now.Job.Revisions).With(nil)
+		old.Revisions[Lost] = 1
+	}
+}
+
+func (now Present) describeFiles(ctx context.Context, old *jobs.Job) {
 	now.stackOfPages(old)
 	now.filesOfInput(ctx, old)
 	now.rootOfInput(old)
@@ -44,13 +68,6 @@ func (now Present) Upgrade(ctx context.Context, old *jobs.Job) {
 		for i := range old.With {
 			now.partner(old, i)
 		}
-	}
-}
-
-// settingsFromFlags is for 4260c46, which stored only the flags.
-func (now Present) settingsFromFlags(old *jobs.Job) {
-	if old.Settings == nil && now.SettingsOf != nil {
-		old.Settings = now.SettingsOf(old.Flags)
 	}
 }
 

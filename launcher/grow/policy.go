@@ -148,7 +148,7 @@ func (p *policy) shrink(now time.Time) {
 	if now.Sub(p.active) >= p.Idle {
 		p.wanted, p.ceiling = p.Min, 0
 	}
-	// An image now and then must not keep all machines.
+	// An image now and then must not keep every machine.
 	if now.Sub(p.period)/trickleIdles >= p.Idle {
 		if 4*p.busy < p.checks {
 			p.wanted, p.ceiling = max(p.Min, p.wanted/2), 0

@@ -52,6 +52,10 @@ type Job struct {
 	Rows    int64               `json:"rows"`   // of OUTPUT
 	Done    int64               `json:"done"`   // rows of OUTPUT that are done
 
+	// Schema is 0 in the records of 0.6.0 and before. Former has the Settings that such a record had.
+	Schema int               `json:"schema,omitempty"`
+	Former map[string]string `json:"former,omitzero"`
+
 	// Sections says that the checkpoints are for ranges of columns. Earlier releases had only whole rows.
 	Sections bool `json:"sections,omitempty"`
 	// SectionWidth is their width if the number of ranks has decided it, and otherwise 0.
@@ -96,6 +100,9 @@ type Job struct {
 	// Over says that a job in a store cannot be resumed any more, and only waits for its removal.
 	Over bool `json:"-"`
 }
+
+// Schema is the Job.Schema of this release.
+const Schema = 1
 
 // Upload is the draft of an output in a store. Key is a checksum of all that decides its content.
 type Upload struct {

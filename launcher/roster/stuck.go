@@ -12,7 +12,7 @@ import (
 
 // complaints come from ranks whose links have failed. Most often the reason is a lost process, which
 // will be reported soon. Otherwise two hosts can reach this one but not each other. Their ranks then
-// connect again, and keep all their work. If the hosts stay apart, one of them is given up.
+// connect again, and keep their work. If the hosts stay apart, one of them is given up.
 type complaints []complaint
 
 type complaint struct {

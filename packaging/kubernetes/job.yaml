@@ -59,7 +59,7 @@ spec:
           image: localhost/halorun:latest
           imagePullPolicy: IfNotPresent
           args:
-            - run
+            - convert
             - --cluster=kubernetes
             - --rendezvous=halorun # the Service
             - --key-file=/etc/halorun/key

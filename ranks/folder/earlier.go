@@ -25,6 +25,9 @@ import (
 // Earlier finds the latest record of each image from earlier attempts at a job. It holds only their
 // places, so the journal must stay open. It is safe for concurrent use, and nil has no records.
 type Earlier struct {
+	// Defaults is given to the records that have none.
+	Defaults string
+
 	places  pathmap.Map[recordPlace] // by Source.key
 	pieces  map[int64][]int64        // of the records with tables, by their offsets
 	headers map[string]int64         // the offsets of their records, by headersKey
@@ -134,6 +137,7 @@ func (all *Earlier) record(id pathmap.ID) *Record {
 		return nil
 	}
 	r.Build, r.unproven = all.builds.Path(place.build), place.unproven
+	r.Defaults = cmp.Or(r.Defaults, all.Defaults)
 	if pieces := all.pieces[place.at]; pieces != nil && r.Table != nil {
 		r.Table.at = pieces
 	} else {

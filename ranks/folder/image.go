@@ -115,6 +115,7 @@ func (w *work) record(state string) *Record {
 		}
 		r.Trial, r.Borrowed, r.Blocks = w.trial, w.borrowed, w.image.Blocks()
 		r.Revisions, r.Build, r.Chain = w.image.Revisions(), Build(), w.chain
+		r.Defaults = OfConvert
 		w.origin().note(w, r)
 	}
 	return r
@@ -241,9 +242,6 @@ func (m *Member) plan(w *work, p *recipe.Image) (err error) {
 	memory := compute.MemoryOfAll(p.InOrder()) // that a thread needs, without the decoder
 	w.image, w.need = p, memory+w.reader.Memory()
 	p.Input.Notices.Add(p.Output.NameNotices(w.Out)...)
-	if cmp.Or(w.Recipe, &m.job.Recipe).Format == "" && p.Output.HasQuality() && w.request.MakesMask() {
-		p.Input.Notices.Add(recipe.LossyMask)
-	}
 	if p.Output.HasSound {
 		ofEncoder, _ := p.Output.CheckEncoder(w.ctx, w.file) // writing reports the error
 		p.Input.Notices.Add(ofEncoder...)

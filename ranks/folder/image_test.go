@@ -92,21 +92,6 @@ func TestWholeFileHasAllPlanes(t *testing.T) {
 	}
 }
 
-func TestLossyMaskIsNoticed(t *testing.T) {
-	for _, c := range []struct {
-		op, out, format string
-		notices         int
-	}{{"otsu", "a.jpg", "", 1}, {"otsu", "a.jpg", "jpeg", 0}, {"otsu", "a.png", "", 0}, {"invert", "a.jpg", "", 0}} {
-		th, e := newThread(t, Job{}), write(t, t.TempDir()+"/a.pgm", pixel)
-		th.job.Ops, th.job.Format, th.job.Quality, e.Out = []string{c.op}, c.format, 90, c.out
-		w := th.take(t, nil, e)[0]
-		must(t, th.open(t.Context(), w))
-		if got := w.record(Done).Notices; len(got) != c.notices {
-			t.Errorf("%+v: %v", c, got)
-		}
-	}
-}
-
 func TestImageBeyondTheMemoryLimit(t *testing.T) {
 	for _, features := range []bool{false, true} {
 		th := newThread(t, Job{Features: features, ImageMemory: 1})

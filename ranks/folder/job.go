@@ -137,7 +137,7 @@ func (j *Job) recipe(e *Entry) recipe.Recipe {
 		r.BaseURL += (&url.URL{Path: "/" + e.Out}).EscapedPath()
 	}
 	r.Read.Reader = j.Read.Reader.With(e.Images)
-	r.Format, _ = r.FormatFor(r.Format, e.Out) // describe reports an error
+	r.Format, _ = raster.FormatFor(r.Format, e.Out) // describe reports an error
 	return r
 }
 
@@ -302,6 +302,8 @@ type Record struct {
 
 	Revisions recipe.Revisions `json:"revisions,omitempty"` // of the code that made the output
 	Build     string           `json:"build,omitempty"`     // that made or confirmed it; another build may know more corrections
+	// Defaults is OfConvert, unless an earlier release has made the output; see package migrations.
+	Defaults string `json:"defaults,omitempty"`
 	// Chain is the ChainSum of the operations if the image is deep or has nodata. The identity of a job may
 	// not tell an omitted level from its default for 8 bits.
 	Chain string `json:"chain,omitempty"`

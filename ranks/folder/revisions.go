@@ -17,17 +17,39 @@ import (
 // Build returns the Record.Build of this program.
 var Build = sync.OnceValue(version.Build)
 
-// Corrections returns the corrections that apply to an image, without computing it: see recipe.Revisions. It fails if the
-// image cannot be read.
-func Corrections(ctx context.Context, r recipe.Recipe, e *Entry) ([]string, error) {
+// OfConvert is the Record.Defaults of this program.
+const OfConvert = "convert"
+
+// Header returns what a TIFF would get of an image, without the operations.
+func Header(ctx context.Context, r recipe.Recipe, e *Entry) (raster.Info, error) {
+	r.Ops, r.Format, r.Compression = nil, "tiff", ""
+	in, err := openHeader(ctx, Job{Recipe: r}, e)
+	if err != nil {
+		return raster.Info{}, err
+	}
+	defer in.Close()
+	return in.Info(), nil
+}
+
+func openHeader(ctx context.Context, j Job, e *Entry) (*raster.Reader, error) {
 	f, err := e.Open(ctx)
 	if err != nil {
 		return nil, err
 	}
-	j := Job{Recipe: r, ImageMemory: math.MaxInt64}
+	j.ImageMemory = math.MaxInt64
 	in, err := raster.Open(f, "", j.Reading(e).Unmeasured())
 	if err != nil {
 		f.Close()
+	}
+	return in, err
+}
+
+// Corrections returns the corrections that apply to an image, without computing it: see recipe.Revisions. It fails if the
+// image cannot be read.
+func Corrections(ctx context.Context, r recipe.Recipe, e *Entry) ([]string, error) {
+	j := Job{Recipe: r, ImageMemory: math.MaxInt64}
+	in, err := openHeader(ctx, j, e)
+	if err != nil {
 		return nil, err
 	}
 	defer in.Close()

@@ -16,7 +16,7 @@ import (
 	"halorun/internal/storage/local"
 )
 
-// contents is what a client can choose from in an upload, if it reads with keep-all.
+// contents is what a client can choose from in an upload.
 type contents struct {
 	Series []string           `json:"series"` // their names; empty unless there are several
 	Axes   []raster.Dimension `json:"axes"`   // along which parameter page counts, the slowest first
@@ -46,7 +46,6 @@ func (s *Server) contents(w http.ResponseWriter, r *http.Request) error {
 	maps.DeleteFunc(v, func(name string, _ []string) bool {
 		return !slices.Contains([]string{"series", "project", "page", "channels"}, name)
 	})
-	v.Set("keep-all", "true")
 	v.Set("format", "tif") // a TIFF can hold all planes and bands
 	o, err := parseOrder(v, s.Limits)
 	if err != nil {

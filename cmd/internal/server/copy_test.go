@@ -53,22 +53,27 @@ func TestCopyHasTheSamplesOfAJob(t *testing.T) {
 		palette = append(palette, metadata.Opaque([3]byte{200 - 9*i, 7 * i, i * i}))
 	}
 	stains := metadata.Metadata{Axes: &metadata.Axes{Channels: []metadata.Channel{{Name: "DAPI"}, {Name: "GFP"}, {Name: "RFP"}}}}
+	displayP3 := metadata.Metadata{Colours: []metadata.Chunk{{Kind: "cICP", Data: []byte{12, 13, 0, 1}}}}
 	for name, c := range map[string]struct {
 		in      []byte
 		queries string
 	}{
 		"alpha": {
 			written(t, "png", metadata.Image{Channels: 4, Alpha: true}, 20),
-			"op=flip keep-all=true keep-all=true&format=bmp",
+			"op=flip format=tif format=bmp bands=1,2,3",
 		},
-		"palette": {written(t, "tiff", metadata.Image{Channels: 1, Palette: palette}, 1), "op=flip op=components"},
+		"palette": {written(t, "tiff", metadata.Image{Channels: 1, Palette: palette}, 1), "op=flip op=blur:size=3 op=blur:size=3&depth=keep op=components"},
+		"Display P3": {
+			written(t, "png", metadata.Image{Channels: 3, Meta: displayP3}, 20),
+			"format=bmp format=bmp&profile=keep",
+		},
 		"16 bits": {
 			written(t, "tiff", metadata.Image{Channels: 1, Type: dtype.Uint16}, 5000),
-			"keep-all=true&format=bmp keep-all=true keep-all=true&scale=0,99999 op=calc:expr=b1/7",
+			"format=bmp format=tif depth=8 scale=0,99999 op=calc:expr=b1/7",
 		},
 		"16 bits, alpha": {
 			written(t, "png", metadata.Image{Channels: 2, Alpha: true, Type: dtype.Uint16}, 5000),
-			"keep-all=true&keep-alpha=false",
+			"keep-alpha=false",
 		},
 		"floats": {
 			written(t, "tiff", metadata.Image{Channels: 1, Type: dtype.Float32}, 0.07),
@@ -76,16 +81,16 @@ func TestCopyHasTheSamplesOfAJob(t *testing.T) {
 		},
 		"bytes": {
 			written(t, "tiff", metadata.Image{Channels: 3}, 20),
-			"keep-all=true keep-all=true&format=bmp op=components",
+			"format=tif format=bmp op=components",
 		},
 		"nodata": {
 			s.resultOf("nodata=20&format=tif", written(t, "tiff", metadata.Image{Channels: 1}, 20)),
 			"op=calc:expr=b1*2 nodata=alpha&keep-alpha=false",
 		},
-		"white is 0": {taggedPages(1, "scan", 0), "keep-all=true"},
+		"white is 0": {taggedPages(1, "scan", 0), "format=tif depth=stored"},
 		"channels": {
 			written(t, "ome-tiff", metadata.Image{Channels: 3, Type: dtype.Uint16, Meta: stains}, 5000),
-			"keep-all=true&bands=3,1 op=calc:expr=b3-b1",
+			"bands=3,1 op=calc:expr=b3-b1",
 		},
 		"stack": {taggedPages(3, "stack", 1), "project=sum project=mean"},
 	} {
@@ -100,7 +105,7 @@ func TestCopyHasTheSamplesOfAJob(t *testing.T) {
 				t.Errorf("%s, %s: %.200s and %.200s", name, query, shown.body, result.body)
 				continue
 			}
-			want := s.do("GET", s.uploadPath(result.body)+"/preview?show=usual&format=tif&keep-all=true", nil).want(t, 200)
+			want := s.do("GET", s.uploadPath(result.body)+"/preview?show=usual&format=tif", nil).want(t, 200)
 			got, wanted := shown.Header.Get("Halorun-Stretch"), want.Header.Get("Halorun-Stretch")
 			if got != wanted || !bytes.Equal(shown.body, want.body) {
 				t.Errorf("%s, %s: the preview with the range %q differs from the result with %q", name, query, got, wanted)
@@ -113,7 +118,7 @@ func TestPreviewShowsTheColoursOfAPalette(t *testing.T) {
 	s := startDirect(t, t.TempDir(), nil)
 	palette := slices.Repeat(metadata.Palette{metadata.Opaque([3]byte{200, 0, 0})}, 13)
 	upload := s.uploadPath(written(t, "tiff", metadata.Image{Channels: 1, Palette: palette}, 1))
-	m, _, err := image.Decode(bytes.NewReader(s.do("GET", upload+"/preview?op=flip&format=tif&keep-all=true", nil).want(t, 200).body))
+	m, _, err := image.Decode(bytes.NewReader(s.do("GET", upload+"/preview?op=flip&format=tif", nil).want(t, 200).body))
 	must(t, err)
 	if got := color.RGBAModel.Convert(m.At(0, 0)).(color.RGBA); got.R < 190 || got.G > 10 {
 		t.Errorf("red is shown as %v", got)
@@ -126,7 +131,7 @@ func TestPreviewSaysWhenItIsNotExact(t *testing.T) {
 	indexed := s.uploadPath(written(t, "tiff", metadata.Image{Channels: 1, Palette: make(metadata.Palette, 13)}, 1)) + "/preview?"
 	for path, want := range map[string]string{
 		stack + "page=all": "exact", stack + "page=all&scale=0,200": "exact", stack + "page=2&scale=auto": "exact",
-		stack + "page=all&scale=auto": "approximate", indexed + "keep-all=true": "approximate",
+		stack + "page=all&scale=auto": "approximate", indexed + "format=tif": "approximate",
 	} {
 		if got := s.do("GET", path, nil).want(t, 200).Header.Get("Halorun-Preview"); got != want {
 			t.Errorf("%s is %s", path, got)
@@ -201,6 +206,8 @@ func TestOrderOfTheCopy(t *testing.T) {
 		"palette":    {written(t, "tiff", metadata.Image{Channels: 1, Palette: make(metadata.Palette, 13)}, 1), ""},
 		"channels":   {written(t, "ome-tiff", metadata.Image{Channels: 2, Meta: stains}, 20), ""},
 		"stack":      {taggedPages(3, "stack", 1), ""},
+		"not RGB":    {written(t, "tiff", metadata.Image{Channels: 3, NotRGB: true}, 20), ""},
+		"two bands":  {written(t, "tiff", metadata.Image{Channels: 2}, 20), ""},
 		"12 bits":    {[]byte("P5 1 1 4095 \x01\x00"), ""},
 		"deep alpha": {written(t, "png", metadata.Image{Channels: 4, Alpha: true, Type: dtype.Uint16}, 5000), ""},
 	} {
@@ -223,9 +230,9 @@ func TestOrderOfTheCopy(t *testing.T) {
 		}
 
 		for _, op := range []string{"", "op=calc:expr=b1&", "op=components&"} {
-			for options := range strings.FieldsSeq(`format=tif format=jpg format=cog keep-all=true&format=tif keep-all=true&format=jpg
+			for options := range strings.FieldsSeq(`format=tif format=jpg format=cog depth=8&format=tif depth=keep&format=jpg nodata=none&format=tif
 				keep-alpha=true&format=tif keep-alpha=true&format=jpg nodata=alpha&format=tif scale=0,9&format=tif project=max&format=tif
-				keep-all=true&keep-alpha=false&format=tif keep-alpha=true&background=red&format=jpg project=mean&format=tif`) {
+				keep-alpha=false&format=tif keep-alpha=true&background=red&format=jpg project=mean&format=tif`) {
 				u, err := view(op + options)
 				if err != nil {
 					continue // not every order suits every image

@@ -205,7 +205,7 @@ func TestWrongAddressesOfUploadsAndImages(t *testing.T) {
 			s.do("GET", whole+view+"?page=1&x=%zz", nil).want(t, 400)
 		}
 		if view != "/contents" {
-			s.do("GET", whole+view+"?keep-all=true&format=tif&page=4", nil).want(t, 422, "4")
+			s.do("GET", whole+view+"?format=tif&page=4", nil).want(t, 422, "4")
 			s.do("GET", whole+view+"?format=tif&page=2-9", nil).want(t, 422, "9")
 		}
 	}

@@ -113,7 +113,7 @@ func parseQuestion(v url.Values, limits Limits) (q question, err error) {
 			if q.minScore, err = strconv.ParseFloat(value, 64); err != nil || !(q.minScore >= 0 && q.minScore <= 1) {
 				return q, mistake(option.Errorf(name, " %.20q: use a number from 0 to 1", value))
 			}
-		case "page", "bands", "scale", "geometry", "strict":
+		case "page", "bands", "scale", "geometry", "strict", "salvage":
 			reading[name] = values
 		default:
 			return q, unknownParameter(name)

@@ -26,6 +26,9 @@ func (o *order) firstPage(ctx context.Context, path, name string) (first order, 
 		return first, 0, err
 	}
 	read := r.Reading().Unmeasured()
+	if known, err := raster.Identify(f, read); err == nil {
+		read = known.WithFrames(read)
+	}
 	if read.Planes == "" && (read.Page > 0 || !raster.HasChannelBands(f, read)) {
 		return first, 0, nil
 	}
@@ -46,9 +49,6 @@ func (o *order) firstPage(ctx context.Context, path, name string) (first order, 
 	}
 	if all.Banded { // one plane of channels may be written as a stack, unless it is chosen
 		first.Read.Page = page
-	}
-	if all.Banded && len(read.Bands) > 0 { // so that the band numbers still select channels
-		first.KeepAll = "true"
 	}
 	if page == last && (!o.AllPages || read.Project != "") {
 		return first, 0, nil

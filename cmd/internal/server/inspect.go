@@ -118,7 +118,7 @@ func (o *order) inspectOps(ctx context.Context, path, name string, sum []byte, o
 // formats returns the format of an input and that of its result. The error is a problem.
 func (o *order) formats(f storage.File) (from, to string, err error) {
 	from = raster.FormatIn(f, o.Read)
-	to = cmp.Or(o.Format, o.DefaultFormat(from))
+	to = cmp.Or(o.Format, o.DefaultFormat(from, o.MakesMask()))
 	if (o.AllPages || o.Read.LastPage > 0) && !raster.Named(to).HoldsPages() {
 		return from, to, problemf(http.StatusBadRequest, "parameter page=%s needs a result that holds many pages; use parameter format=tif, or choose one with parameter page=N", o.recipe().Read.PagesText())
 	}
@@ -185,7 +185,6 @@ func (o *order) etag(sum []byte, format string, revisions recipe.Revisions) (str
 	same := *o
 	same.Format, same.Read.MaxPixels = format, 0 // a limit does not change the bytes
 	same.Meant, same.Subsampling = nil, same.Settings()["subsampling"]
-	same.Read.KeepProfile = same.Read.KeepProfile && same.Read.Strip
 	if chain, _ := o.chain(); slices.ContainsFunc(chain, func(c kernels.Call) bool { return c.Def.Decodes }) {
 		revisions = maps.Collect(maps.All(revisions))
 		revisions["colours of overlays"] = 1 // light leaves them out, so their corrections are unknown

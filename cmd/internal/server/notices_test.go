@@ -8,13 +8,11 @@ import (
 	"halorun/internal/metadata"
 )
 
-// TestNoticesOfOperations checks that a default gets its notice unless the client spells it out, and that
-// this changes no ETag.
+// TestNoticesOfOperations checks that a notice depends on what the client spells out, and that the ETag does not.
 func TestNoticesOfOperations(t *testing.T) {
 	s, in := start(t, t.TempDir(), nil), drawn(t, 20, 20, 3, metadata.Metadata{})
 	for _, c := range []struct{ noticed, silent, fact string }{
-		{"op=resize:width=5", "op=resize:width=5,filter=linear", "filter=area"},
-		{"format=png&subsampling=420", "format=png&profile=keep", "parameter subsampling"},
+		{"op=rotate:30", "op=rotate:30,expand=false", "expand=true"},
 	} {
 		etags := make(map[string]bool)
 		for query, fact := range map[string]string{c.noticed: c.fact, c.silent: ""} {

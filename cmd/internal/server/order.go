@@ -5,13 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
 
-	"halorun/cmd/internal/convert"
 	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/raster"
@@ -25,6 +23,9 @@ import (
 type order struct {
 	recipe.Recipe
 	AllPages bool `json:"all_pages,omitempty"` // page=all
+	// Schema is 0 in the orders of 0.6.0 and before. former has the settings of one that had the defaults of run.
+	Schema int `json:"schema"`
+	former map[string]string
 }
 
 // recipe returns what ranks get.
@@ -36,12 +37,10 @@ func (o *order) recipe() recipe.Recipe {
 	return r
 }
 
-// parseOrder reads the parameters of a request. They are named like the flags of 'halorun run'.
+// parseOrder reads the parameters of a request. They are named like the flags of 'halorun convert'.
 func parseOrder(v url.Values, limits Limits) (o order, err error) {
-	o.Recipe = recipe.Recipe{Ops: []string{}, Quality: raster.DefaultQuality, Read: raster.Options{Request: raster.Request{MaxPixels: limits.Pixels}}}
-	if v.Get("defaults") == "convert" {
-		v = spellOutConvert(v)
-	}
+	o.Schema = 1
+	o.Recipe = recipe.Recipe{Ops: []string{}, Read: raster.Options{Request: raster.Request{MaxPixels: limits.Pixels}}}
 	for name, values := range v {
 		if len(values) > 1 && name != "op" {
 			return o, repeatedParameter(name, values)
@@ -50,15 +49,15 @@ func parseOrder(v url.Values, limits Limits) (o order, err error) {
 		case name == "op":
 			err = o.parseOps(values, limits)
 		case name == "defaults":
-			if values[0] != "convert" && values[0] != "run" {
-				err = option.Errorf(name, " %.20q: use convert or run", values[0])
+			if values[0] != "convert" {
+				err = option.Errorf(name, " %.20q: there is only one set now: "+recipe.LikeOpenCV, values[0])
 			}
 		case name == "page" && values[0] == "all":
 			o.AllPages = true
 		case name == "with" || name == "mask" || name == "grid" || name == "reslice" || name == "send":
-			err = fmt.Errorf("parameter %s: the server opens no file that a request names; use 'halorun run --%[1]s'", name)
+			err = fmt.Errorf("parameter %s: the server opens no file that a request names; use 'halorun convert --%[1]s'", name)
 		case name == "reader":
-			err = errors.New("parameter reader: the server runs no code that a request names; use 'halorun run --reader'")
+			err = errors.New("parameter reader: the server runs no code that a request names; use 'halorun convert --reader'")
 		case s != nil && s.Is&option.API != 0:
 			err = s.Parse(&o.Recipe, values[0])
 			o.Mean(name)
@@ -70,39 +69,20 @@ func parseOrder(v url.Values, limits Limits) (o order, err error) {
 		}
 	}
 	slices.Sort(o.Meant)
-	slices.Sort(o.Autos)                             // equal orders need equal checksums
 	o.FullLevel = o.Settings()["input-level"] == "0" // other orders keep their checksums
 	if f := raster.Named(o.Format); f.Folder {
-		return o, problemf(http.StatusBadRequest, "parameter format: %s consists of many files, and a result of the server is one file; use format=ome-tiff or format=cog, or 'halorun run'", f.Title)
+		return o, problemf(http.StatusBadRequest, "parameter format: %s consists of many files, and a result of the server is one file; use format=ome-tiff or format=cog, or 'halorun convert'", f.Title)
 	} else if f.Writes.Video != nil {
 		return o, problemf(http.StatusBadRequest, "parameter format: the server writes no video; use 'halorun convert'")
 	}
-	if v.Has("keep-alpha") && o.Read.Alpha == "" {
-		o.DropAlpha("")
-	}
 	return o, mistake(o.Check())
-}
-
-// spellOutConvert returns the parameters with the defaults of 'halorun convert'.
-func spellOutConvert(given url.Values) url.Values {
-	v := maps.Clone(given)
-	for name, value := range convert.Flags {
-		if !v.Has(name) {
-			v.Set(name, value)
-		}
-	}
-	v.Del("op")
-	for _, op := range given["op"] {
-		v.Add("op", convert.Op(op))
-	}
-	return v
 }
 
 // forName returns the order for an image of the given name. As in a folder job, a TIFF in blocks is an OME-TIFF
 // if the name says so.
 func (o order) forName(name string) *order {
 	if o.Asked() {
-		o.Format, _ = o.FormatFor(cmp.Or(o.Format, "tiff"), name) // a chosen format is never wrong
+		o.Format, _ = raster.FormatFor(cmp.Or(o.Format, "tiff"), name) // a chosen format is never wrong
 	}
 	return &o
 }

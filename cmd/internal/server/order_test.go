@@ -4,12 +4,10 @@ import (
 	"errors"
 	"net/url"
 	"reflect"
-	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
 
-	"halorun/cmd/internal/convert"
 	"halorun/cmd/internal/server/store"
 )
 
@@ -74,42 +72,4 @@ func FuzzCleanName(f *testing.F) {
 			t.Errorf("%q becomes %q, and then %q", s, name, again)
 		}
 	})
-}
-
-// The parameters of a request arrive in any order, and checksums must not depend on that.
-func TestOrderWithDefaultsOfConvert(t *testing.T) {
-	v := url.Values{}
-	for flag, value := range convert.Flags {
-		v.Set(flag, value)
-	}
-	for range 20 {
-		o, err := parseOrder(v, Limits{})
-		again, _ := url.ParseQuery(o.query())
-		if err != nil || !slices.IsSorted(o.Autos) || again.Encode() != v.Encode() {
-			t.Fatalf("%v: auto %q, parameters %v", err, o.Autos, again)
-		}
-	}
-}
-
-// The parameter defaults only spells out what a request omits.
-func TestParameterDefaults(t *testing.T) {
-	const flags = "keep-all=true&channels=measurements&depth=auto&background=auto&compression=auto"
-	for short, long := range map[string]string{
-		"defaults=run&op=resize:9":                "op=resize:9",
-		"defaults=convert":                        flags + "&quality=auto",
-		"defaults=convert&op=resize:9&quality=70": flags + "&op=resize:9,filter=auto&quality=70",
-	} {
-		var orders []order
-		for _, query := range []string{short, long} {
-			v, _ := url.ParseQuery(query)
-			o, err := parseOrder(v, DefaultLimits())
-			if err != nil {
-				t.Fatal(err)
-			}
-			orders = append(orders, o)
-		}
-		if !reflect.DeepEqual(orders[0], orders[1]) {
-			t.Errorf("%s: %+v, want %+v", short, orders[0], orders[1])
-		}
-	}
 }

@@ -97,39 +97,36 @@ func (u *viewed) settle(ctx context.Context, p *preview.Image) (err error) {
 func (u *viewed) copied() order {
 	read, chosen, in := u.order.Read, u.order.Reading().Policy, u.image.Input
 	var copied order
-	copied.Channels = u.order.Channels
+	copied.ChannelsAreColours = u.order.ChannelsAreColours
 	read.Background = cmp.Or(read.Background, chosen.Ground)
-	if in.Banded || chosen.KeepsAll && in.Depth > 8 {
-		copied.KeepAll = "true"
-	}
 	if raster.Named(u.from).Reads.Opaque {
-		read.Alpha, read.Background = "", nil // they do not change a copy without alpha
+		read.Background = nil // it does not change a copy without alpha
 	}
-	switch {
-	case in.Alpha:
+	read.Alpha = raster.AlphaDrop
+	if in.Alpha {
 		read.Alpha = raster.AlphaKeep
-	case !in.Alpha && (copied.KeepsAll() || read.Nodata == raster.NodataAlpha):
-		read.Alpha = raster.AlphaDrop
-	case !in.Alpha && !raster.HoldsAlpha(u.format):
-		read.Alpha = ""
 	}
-	if in.Nodata != "" && chosen.Missing >= samples.HeedNodata {
+	if in.Nodata != "" {
 		read.Nodata = cmp.Or(read.Nodata, raster.NodataFile)
 	}
 	if chosen.Meaning == samples.Classes && in.Palette != nil {
 		read.Bands = []int{1} // the indexes
 	}
-	plainBytes := in.Type == dtype.Uint8 && in.Depth == 8 && in.Palette == nil && !in.Classes
+	read.SRGB = read.SRGB || in.SRGB
+
+	// A depth of 8 gives the colours of a palette. It changes no other grey or RGB bytes, so a slide needs only one
+	// copy for results with and without JPEG.
+	greyOrRGB := in.Colours() == 1 || (in.Colours() == 3 && !in.NotRGB)
+	numbers := in.Classes || in.Intensities || (in.Palette != nil && read.Bands != nil)
+	keeps := chosen.Depth >= samples.KeepDepth || read.Depth == raster.DepthKeep
 	switch {
 	case read.Scale != nil:
 	case chosen.Use == samples.ToFloats && in.Type == dtype.Float32 && read.Project == "":
 		read.Depth = raster.DepthFloat
-	case plainBytes && !copied.KeepsAll() && read.Project == "":
-		// These samples stay anyway. So a slide needs only one copy for results with and without JPEG.
-	case chosen.Depth >= samples.KeepDepth || in.Type != dtype.Uint8:
+	case in.Type != dtype.Uint8 || (keeps && (numbers || !greyOrRGB)):
 		read.Depth = cmp.Or(read.Depth, raster.DepthKeep)
-	case copied.KeepsAll(), in.Classes && in.Depth > 8:
-		read.Depth = cmp.Or(read.Depth, raster.Depth8)
+	default:
+		read.Depth = raster.Depth8
 	}
 	copied.Read = read
 	return copied
@@ -267,6 +264,7 @@ func (s *Server) preview(w http.ResponseWriter, r *http.Request) error {
 	if part.Exact && !ownScale && !u.image.Reduced && u.image.Input.Palette == nil { // the copy has colours, not indexes
 		h.Set("Halorun-Preview", "exact")
 	}
+	h.Set("Halorun-Format", raster.Named(u.format).Keyword())
 	h.Set("Halorun-Samples", u.image.Input.Type.String())
 	if part.Stretch != nil {
 		h.Set("Halorun-Stretch", fmt.Sprintf("%.7g,%.7g", part.Stretch[0], part.Stretch[1]))

@@ -21,7 +21,7 @@ func (s *Server) produce(ctx context.Context, j *store.Job, image int, need *int
 		return end, err
 	}
 	if o.Read.Reader != nil { // a stored order may have been edited
-		return end, problemf(http.StatusBadRequest, "a reader runs code, which is not allowed in a request; use 'halorun run' on the command line")
+		return end, problemf(http.StatusBadRequest, "a reader runs code, which is not allowed in a request; use 'halorun convert' on the command line")
 	}
 	in := j.Images[image]
 	name := s.Store.NewResult(j.ID, image)
@@ -30,6 +30,7 @@ func (s *Server) produce(ctx context.Context, j *store.Job, image int, need *int
 		return end, err
 	}
 	input := s.Store.Input(j.ID, image)
+	o.takeFormerDefaults(ctx, input)
 	e, err := o.inspectAll(ctx, input, in.Name, in.Sum)
 	if errors.Is(err, os.ErrNotExist) { // trying again would not help
 		err = problemf(http.StatusGone, "%s: the server has lost the image; send it again", in.Name)

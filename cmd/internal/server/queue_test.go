@@ -102,7 +102,7 @@ func TestImagesThatNoRankGets(t *testing.T) {
 		after time.Duration
 		fact  string // in the error
 	}{
-		"reader":        {order: `{"read":{"max_pixels":100,"reader":{}}}`, fact: "halorun run"},
+		"reader":        {order: `{"read":{"max_pixels":100,"reader":{}}}`, fact: "halorun convert"},
 		"file":          {order: `{"read":{"max_pixels":100},"ops":["conv:kernel=@kernel"]}`},
 		"damaged order": {order: `{"read":{"max_pixels":100},"ops":1}`, after: 10 * time.Minute},
 		"lost input":    {order: plainOrder, fault: func(s *store.Store, id string) error { return os.Remove(s.Input(id, 0)) }},

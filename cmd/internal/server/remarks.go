@@ -26,7 +26,7 @@ func (e *estimate) remarks(notices notice.List) *store.Remarks {
 	r.Map = r.Position && isOnMap(meta.Georeferencing()) && !others.HasPosition()
 
 	budget := store.MaxNotices - len(`["and 1000000 more notices"]`)
-	notices = notices.Without(notice.Turned).Merged()
+	notices = notices.Without(notice.Turned)
 	for i, n := range notices {
 		text := noticeForClient(n)
 		if letters := []rune(text); len(letters) > maxNotice {

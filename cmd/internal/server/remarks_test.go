@@ -35,8 +35,9 @@ func TestRemarks(t *testing.T) {
 		query, fact string
 		position    bool
 	}{
-		{drawn(t, 20, 20, 4, metadata.Metadata{}), "op=flip", "parameter keep-alpha", false},
-		{[]byte("P5 1 1 65535 ab"), "format=png", "parameter scale", false},
+		{drawn(t, 20, 20, 4, metadata.Metadata{}), "bands=1,2,3", "parameter keep-alpha", false},
+		{[]byte("P5 1 1 65535 ab"), "format=bmp", "parameter scale", false},
+		{tiny, "format=png&subsampling=420", "parameter subsampling", false},
 		{placed, "op=trim", "", true},
 		{placed, "strip=gps", "coordinates", false},
 		{placed, "format=ppm", "dropped", false},

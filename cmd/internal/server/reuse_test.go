@@ -50,10 +50,10 @@ func TestETagCoversWhatChangesTheBytes(t *testing.T) {
 	}
 	limits := DefaultLimits()
 	seen := map[string]string{etag("", limits, recipe.Revisions{"png": 2}): "another revision"}
-	for query := range strings.FieldsSeq(`defaults=run format=png format=jpg format=jpg&quality=7 format=jpg&subsampling=444 format=tif
+	for query := range strings.FieldsSeq(`strict=false format=png format=jpg format=jpg&quality=7 format=jpg&subsampling=444 format=tif
 		format=tif&compression=lzw format=tif&block=16 format=tif&block=16&pyramid=true format=tif&page=all page=1 page=2 page=1-2 series=2
 		op=flip op=blur:size=3 op=blur:size=5 op=flip&op=gray op=gray&op=flip bands=1 bands=2 scale=0,9 scale=0,8 depth=keep nodata=1
-		keep-alpha=true background=red strip=true strip=true&profile=keep project=max keep-all=true geometry=1x1x1`) {
+		keep-alpha=true background=red strip=true strip=true&profile=keep project=max channels=colours geometry=1x1x1`) {
 		tag := etag(query, limits, nil)
 		if other, used := seen[tag]; used {
 			t.Errorf("%s has the ETag of %s", query, other)

@@ -112,7 +112,7 @@ func (r *inProcess) progress(name string, part float64) {
 	}
 }
 
-// computeDirectly makes an image with one rank, as 'halorun run -n 1' does.
+// computeDirectly makes an image with one rank, as 'halorun convert -n 1' does.
 func computeDirectly(ctx context.Context, p Image) (notices notice.List, err error) {
 	job := ranks.Job{
 		Input: ranks.File{Name: p.Name, Path: p.Input}, Output: ranks.File{Name: p.Name, Path: p.Output}, Recipe: p.Recipe,

@@ -58,7 +58,11 @@ func TestStacks(t *testing.T) {
 		t.Errorf("%+v, %v", g, err)
 	}
 
-	s.do("POST", "/v1/convert", in).want(t, 422, "parameter page=all")
+	if plain := s.resultOf("", in); !bytes.Equal(plain, all.body) {
+		t.Error("a plain request does not keep all pages")
+	}
+	s.do("POST", "/v1/convert", pagesOf(13)).want(t, 413, "48 pixels")
+	s.do("POST", "/v1/convert?format=gif", in).want(t, 422, "parameter page=all")
 	s.do("POST", "/v1/convert?page=all&format=png", in).want(t, 400, "format=tif")
 	s.do("POST", "/v1/convert?page=all", pagesOf(13)).want(t, 413, "48 pixels")
 	s.do("POST", "/v1/convert?project=max", pagesOf(13)).want(t, 413, "48 pixels")

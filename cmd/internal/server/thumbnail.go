@@ -28,7 +28,7 @@ func (s *Server) uploadThumbnail(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	v, reading := r.URL.Query(), []string{"page", "bands", "unscale", "scale", "depth", "nodata", "project", "axes", "series", "keep-all", "channels"}
+	v, reading := r.URL.Query(), []string{"page", "bands", "unscale", "scale", "depth", "nodata", "project", "axes", "series", "channels"}
 	maps.DeleteFunc(v, func(name string, _ []string) bool { return !slices.Contains(reading, name) })
 	o, err := parseOrder(v, s.Limits)
 	if err != nil {
@@ -54,7 +54,7 @@ func (s *Server) resultThumbnail(w http.ResponseWriter, r *http.Request) error {
 	return s.thumbnail(w, r, s.Store.Result(p.End.Result), p.Name, recipe.Recipe{Read: raster.Options{
 		Request: raster.Request{Axes: p.End.Axes},
 		Page:    1,
-	}, KeepAll: "true"})
+	}})
 }
 
 // thumbnail answers with a small copy of the image at path. small chooses its page and samples.

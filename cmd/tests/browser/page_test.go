@@ -69,6 +69,7 @@ func TestPage(t *testing.T) {
 	b.press("Edge detection")
 	b.await(`document.querySelectorAll("#steps li input[type=range]").length === 2`)
 	b.await(previewed)
+	b.awaitCommand("halorun convert rocket.jpg result.png edges") // a mask
 	b.save("page")
 	b.accessible("preview")
 	b.await(`document.querySelector("#find").hidden`) // without an index
@@ -116,8 +117,8 @@ func TestPage(t *testing.T) {
 		t.Errorf("%d steps after the restart; %s", n, said)
 	}
 	b.press("Results")
-	b.press("Download rocket.jpg")
-	b.downloads(images[0], "edges")
+	b.press("Download rocket")
+	b.downloads(images[0], "rocket.png", "edges")
 }
 
 // TestPageWithKeyboard finds and converts an image on a phone's screen with the keyboard alone.
@@ -148,7 +149,7 @@ func TestPageWithKeyboard(t *testing.T) {
 	b.await(finished)
 	b.tabTo("Download camera.png")
 	b.do(chromedp.KeyEvent(kb.Enter))
-	b.downloads(images[0], "invert")
+	b.downloads(images[0], "camera.png", "invert")
 }
 
 // TestPageCommands compares results with those of the commands that the page shows, for a name and a
@@ -264,9 +265,8 @@ func (b *browser) tabTo(text string) {
 }
 
 // downloads waits for the download of an image's result, and compares it with that of 'halorun convert'.
-func (b *browser) downloads(image string, ops ...string) {
+func (b *browser) downloads(image, name string, ops ...string) {
 	b.t.Helper()
-	name := filepath.Base(image)
 	same := filepath.Join(b.t.TempDir(), name)
 	if out, err := exec.Command(harness.Program(b.t), append([]string{"convert", image, same}, ops...)...).CombinedOutput(); err != nil {
 		b.t.Fatalf("%v: %s", err, out)

@@ -111,7 +111,7 @@ func TestMountedBucket(t *testing.T) {
 				"IN/a.ppm in-place.ppm", "IN/a.ppm segments.png", "--compression deflate IN/a.ppm pieces.tif", "IN/a.ppm chunks.zarr",
 				"IN/a.ppm tiles.dzi", "--overwrite IN/b.ppm chunks.zarr", "--overwrite IN/b.ppm tiles.dzi",
 				"--block 16 IN/a.ppm many.zarr", // rclone still uploads some chunks when the job ends
-				"--format tiff --split-pixels 1000 IN/ large/",
+				"--format tiff --compression none --split-pixels 1000 IN/ large/",
 			} {
 				l.mustEqualDisk(line)
 			}

@@ -152,6 +152,9 @@ func TestClusterChanges(t *testing.T) {
 			in = dir + "/in/a.tif"
 		}
 		want, args, chain := l.Shared("want."+format), []string{in, out}, harness.FaultyOps
+		if format == "tif" { // compressed strips would give fewer tiles
+			chain = append([]string{"--compression", "none"}, chain...)
+		}
 		switch {
 		case job != tiled && rng.IntN(3) > 0:
 			// Only the last stage of a plane is slow, so a stack needs twice the rows.

@@ -41,9 +41,9 @@ func BenchmarkStart(b *testing.B) {
 	}
 	for _, c := range []struct{ name, halorun, peer, other string }{
 		{"4 ranks", "run --quiet -n 4 tiny.png out.png invert", "mpich", "mpirun.mpich -n 4 true"},
-		{"2 megapixels, blur", "run --quiet 2.jpg out.jpg blur", "vips", "vips gaussblur 2.jpg vips.jpg 5"},
-		{"2 megapixels, invert", "run --quiet 2.jpg out.jpg invert", "vips", "vips invert 2.jpg vips.jpg"},
-		{"12 megapixels, blur", "run --quiet 12.jpg out.jpg blur", "vips", "vips gaussblur 12.jpg vips.jpg 5"},
+		{"2 megapixels, blur", "run --quiet --quality 95 2.jpg out.jpg blur", "vips", "vips gaussblur 2.jpg vips.jpg 5"},
+		{"2 megapixels, invert", "run --quiet --quality 95 2.jpg out.jpg invert", "vips", "vips invert 2.jpg vips.jpg"},
+		{"12 megapixels, blur", "run --quiet --quality 95 12.jpg out.jpg blur", "vips", "vips gaussblur 12.jpg vips.jpg 5"},
 	} {
 		b.Run(c.name, func(b *testing.B) {
 			commands := map[string]string{"halorun": exe + " " + c.halorun}

@@ -120,8 +120,10 @@ func BenchmarkScaleModel(b *testing.B) {
 func BenchmarkOrdinaryFiles(b *testing.B) {
 	m := newScaleModel(b, 8, 6144)
 	fmt.Println(modelHeading)
-	for _, file := range []struct{ name, ext, options string }{{"JPEG", ".jpg", "[Q=89]"}, {"PNG", ".png", "[compression=3,filter=all]"}} {
-		m.ext, m.chain = file.ext, "blur"
+	for _, file := range []struct{ name, ext, options, chain string }{
+		{"JPEG", ".jpg", "[Q=89]", "--quality 95 blur"}, {"PNG", ".png", "[compression=3,filter=all]", "blur"},
+	} {
+		m.ext, m.chain = file.ext, file.chain
 		for _, name := range []string{"slide", "share", "tiny"} {
 			runHere(b, "vips", fmt.Sprintln("copy", m.Shared(name+".tif"), m.Shared(name+m.ext)+file.options))
 			m.Run("h1", "cp", m.Shared(name+m.ext), "/tmp")

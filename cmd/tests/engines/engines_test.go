@@ -45,9 +45,9 @@ const (
 // sharedState gives tasks a state folder that all see, as a home on a network file system does.
 const sharedState = "XDG_STATE_HOME=$PWD/state "
 
-// engineRun returns the command that the engines start.
+// engineRun returns the command that the engines start. A compressed OUTPUT would have only a few tiles.
 func engineRun(flags ...string) string {
-	return "halorun run --cluster auto --tile-rows 4 --report r.json " + strings.Join(flags, " ") + " in.tif out.tif blur edges"
+	return "halorun run --cluster auto --compression none --tile-rows 4 --report r.json " + strings.Join(flags, " ") + " in.tif out.tif blur edges"
 }
 
 func newEngineLab(t testing.TB, hosts, height int) *engineLab {
@@ -57,8 +57,8 @@ func newEngineLab(t testing.TB, hosts, height int) *engineLab {
 		l.hosts = append(l.hosts, fmt.Sprintf("h%d", i+1))
 	}
 	l.Write(l.Shared("in.ppm"), harness.Image(64, height, 3), 0o644)
-	l.Must("h1", "run", "-n", "1", l.Shared("in.ppm"), l.Shared("in.tif"), "invert")
-	l.Must("h1", "run", "-n", "1", "--tile-rows", "4", "--report", l.Shared("r.json"), l.Shared("in.tif"), l.Shared("want.tif"), "blur", "edges")
+	l.Must("h1", "run", "-n", "1", "--compression", "none", l.Shared("in.ppm"), l.Shared("in.tif"), "invert")
+	l.Must("h1", "run", "-n", "1", "--compression", "none", "--tile-rows", "4", "--report", l.Shared("r.json"), l.Shared("in.tif"), l.Shared("want.tif"), "blur", "edges")
 	l.want, l.tiles = l.Read("h1", l.Shared("want.tif")), l.Report().Ranks[0].Tiles
 	return l
 }
@@ -350,10 +350,10 @@ func TestServiceWithoutFlag(t *testing.T) {
 		hints      int
 		outputs    []string
 	}{
-		{"unused nodes", "sbatch -N3 --wrap 'halorun run in.tif out.tif blur edges'", 1, []string{"out.tif"}},
-		{"one node", "sbatch -N1 --wrap 'halorun run in.tif out.tif blur edges'", 0, []string{"out.tif"}},
-		{"one OUTPUT", sharedState + "srun -n3 halorun run in.tif out.tif blur edges", 1, []string{"out.tif"}},
-		{"different OUTPUTs", sharedState + "srun -n3 sh -c 'halorun run in.tif out$SLURM_PROCID.tif blur edges'", 0, []string{"out0.tif", "out1.tif", "out2.tif"}},
+		{"unused nodes", "sbatch -N3 --wrap 'halorun run --compression none in.tif out.tif blur edges'", 1, []string{"out.tif"}},
+		{"one node", "sbatch -N1 --wrap 'halorun run --compression none in.tif out.tif blur edges'", 0, []string{"out.tif"}},
+		{"one OUTPUT", sharedState + "srun -n3 halorun run --compression none in.tif out.tif blur edges", 1, []string{"out.tif"}},
+		{"different OUTPUTs", sharedState + "srun -n3 sh -c 'halorun run --compression none in.tif out$SLURM_PROCID.tif blur edges'", 0, []string{"out0.tif", "out1.tif", "out2.tif"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			j := l.at(t).enter(c.line)

@@ -144,7 +144,7 @@ func DelayedCommand(t *testing.T, delay time.Duration, args ...string) *exec.Cmd
 	return c
 }
 
-// ResultOf returns what 'halorun run' makes of an image.
+// ResultOf returns what 'halorun convert' makes of an image.
 func ResultOf(t *testing.T, in []byte, format string, ops ...string) []byte {
 	t.Helper()
 	dir := t.TempDir()

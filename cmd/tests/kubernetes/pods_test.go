@@ -22,8 +22,10 @@ func TestPods(t *testing.T) {
 	pixels := make([]byte, width*height*3)
 	rand.NewChaCha8([32]byte{}).Read(pixels)
 	c.write(t, "in.ppm", fmt.Appendf(nil, "P6 %d %d 255\n%s", width, height, pixels))
-	c.sh(t, `halorun run in.ppm in.tif
-		halorun run -n 1 in.tif want.tif blur edges
+	// A compressed OUTPUT would have fewer tiles than there are pods.
+	c.sh(t, `halorun run --compression none in.ppm in.tif
+		sed -i -E 's/^( *- )convert$/&\n\1--compression=none/' job.yaml
+		halorun run -n 1 --compression none in.tif want.tif blur edges
 		kubectl apply -f pictures.yaml
 		kubectl wait --for=condition=Ready --timeout=2m pod/pictures || { kubectl describe pods; false; }
 		kubectl cp in.tif pictures:/data/in.tif
@@ -97,7 +99,7 @@ func (c cluster) serve(t *testing.T) {
 		ask() { curl -sSf --connect-to "::$address:" --oauth2-bearer "$(cut -d' ' -f2 tokens)" "http://halorun-serve.default.svc:8080$@"; }
 		`
 	var accepted struct{ ID string }
-	decode(t, c.sh(t, connect+"ask '/v1/jobs?op=blur&op=edges&format=tif' --data-binary @in.tif"), &accepted)
+	decode(t, c.sh(t, connect+"ask '/v1/jobs?op=blur&op=edges&format=tif&compression=none' --data-binary @in.tif"), &accepted)
 	fetch := connect + "until ask /v1/jobs/" + accepted.ID + "/pictures/0 > served.tif; do sleep 1; done; cmp served.tif want.tif"
 	c.sh(t, fetch)
 	if status := c.sh(t, connect+"curl -s -o /dev/null -w '%{http_code}' $address:8080/v1/jobs"); status != "401" {
@@ -114,7 +116,7 @@ func pod(index int) string {
 
 // beginSlowly starts a job that pauses at each row, and waits until some tenths of it are done.
 func (c cluster) beginSlowly(t *testing.T, tenths int) {
-	c.sh(t, `sed -E 's/^( *- )run$/&\n\1--inject=slow:at=compute\n\1--tile-rows=1\n\1--progress=json/' job.yaml | kubectl apply -f -`)
+	c.sh(t, `sed -E 's/^( *- )convert$/&\n\1--inject=slow:at=compute\n\1--tile-rows=1\n\1--progress=json/' job.yaml | kubectl apply -f -`)
 	c.sh(t, fmt.Sprintf(`until kubectl logs %s | grep '"fraction":0\.[%d-9]'; do sleep 1; done`, pod(0), tenths))
 }
 

@@ -17,9 +17,10 @@ import (
 	"halorun/launcher/roster"
 )
 
+// A compressed OUTPUT would have too few tiles for the faults.
 const (
-	edges   = "in.ppm OUT/a.tif blur edges"
-	objects = "--table OUT/a.csv in.ppm OUT/a.tif gray threshold:200 components"
+	edges   = "--compression none in.ppm OUT/a.tif blur edges"
+	objects = "--compression none --table OUT/a.csv in.ppm OUT/a.tif gray threshold:200 components"
 )
 
 func (f folder) report() (r job.Report) {

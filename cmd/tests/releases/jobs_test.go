@@ -35,7 +35,7 @@ var samples = []sample{
 	{1, "deflate.tif", "run --tile-rows 2 --compression deflate in/wide.pgm OUT blur", midway},
 	{1, "filters.png", "run in/a.ppm OUT bilateral median:size=7 conv:kernel=emboss,delta=10 posterize", ""},
 	{1, "aliases.pgm", "run in/a.ppm OUT bl:size=3 ed:low=50,high=120", ""},
-	{1, "sketch.jpg", "run --threads 2 in/a.ppm OUT sk hm", ""},
+	{1, "sketch.jpg", "run --threads 2 --quality 95 in/a.ppm OUT sk hm", ""},
 	{1, "bands.pgm", "run --bands 2 in/a.ppm OUT otsu", ""},
 	{1, "array.npy", "run in/a.ppm OUT iv bc:alpha=1.2,beta=5", ""},
 
@@ -44,7 +44,7 @@ var samples = []sample{
 	{2, "overlay.ppm", "run in/a.ppm OUT overlay:picture=@kept/filters.png,x=10,y=10,opacity=0.5", ""},
 
 	{3, "deep.tif", "run --depth keep in/deep.npy OUT", ""},
-	{3, "eight.tif", "run kept/deep.tif OUT crop:x=5 blur:sigma=2", ""},
+	{3, "eight.tif", "run --depth 8 kept/deep.tif OUT crop:x=5 blur:sigma=2", ""},
 	{3, "cog.tif", "run --tile-rows 4 --format cog --block 16 in/deep.npy OUT blur:size=5", midway},
 	{3, "pyramid.ome.tif", "run --pyramid --block 32 in/deep.npy OUT median:size=3", ""},
 	{3, "plane.ome.zarr", "run --block 64 in/deep.npy OUT sharpen", ""},
@@ -61,10 +61,10 @@ var samples = []sample{
 	{4, "objects.ome.zarr", "run --table OUT.csv in/stack.zarr OUT otsu:over=volume components:connectivity=26,min-area=9", ""},
 	{4, "shrunk.ome.tif", "run in/volume.zarr OUT crop:x=3,z=2,planes=8 resize:planes=50%", ""},
 	{4, "sections.tif", "run --tile-rows 4 --block 256 --compression zstd in/wide.pgm OUT blur", late},
-	{4, "quotient.ome.tif", "run --keep-all in/two.zarr OUT calc:expr=b1/(b2+1)", ""},
+	{4, "quotient.ome.tif", "run in/two.zarr OUT calc:expr=b1/(b2+1)", ""},
 	{4, "dates.tif", "run --stack t --project median --nodata 0 in/dates/*.npy OUT blur:size=3", ""},
-	{4, "partner.tif", "run --tile-rows 4 --keep-all --block 16 --with flat=kept/cog.tif in/deep.npy OUT calc:expr=b1-flat/2", midway},
-	{4, "slope.tif", "run --keep-all --pixel-size 30m in/dates/0.npy OUT slope", ""},
+	{4, "partner.tif", "run --tile-rows 4 --block 16 --with flat=kept/cog.tif in/deep.npy OUT calc:expr=b1-flat/2", midway},
+	{4, "slope.tif", "run --pixel-size 30m in/dates/0.npy OUT slope", ""},
 	{4, "cells.ome.zarr", "run --table OUT.csv in/deep.npy OUT python:file=@in/cells.py,block=16,halo=4,returns=labels", early},
 	{4, "measured.csv", "measure in/deep.npy kept/labels.tif OUT", ""},
 

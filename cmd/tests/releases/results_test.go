@@ -36,6 +36,9 @@ func (w workspace) mustBeAlike(one, other string) {
 }
 
 func asArray(image string) string {
+	if strings.Contains(image, "/map/") { // the facts of its tiles leave out alpha
+		image += " --bands 1"
+	}
 	return "run --no-history --depth keep --page all --format npy " + image + " -"
 }
 

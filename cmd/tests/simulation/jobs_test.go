@@ -172,8 +172,13 @@ func convert(from, to string, ops ...string) kind {
 		if from == "../stack.npy" {
 			r.Read.Axes = "zyx"
 		}
-		if p.Kind == "unequal" {
+		switch {
+		case p.Kind == "unequal":
 			r.Compression = "deflate"
+		case filepath.Ext(to) == ".tif":
+			r.Compression = "none" // so ranks can write in place
+		case filepath.Ext(to) == ".jpg":
+			r.Quality = 95
 		}
 		r.Inject = []member.Injection{{What: member.Slow}} // so the launcher expects a long job
 		r.Launch, r.Network = p.config()

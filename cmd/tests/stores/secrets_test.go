@@ -93,7 +93,7 @@ func TestServiceSecrets(t *testing.T) {
 		signed, out := s.SignedURL("in.ppm"), s.Address("out.tif")
 		flags := []string{
 			"run", "-n", "2", "--report", "report.json", "--log-file", "log", "--verbose", "--progress", "json", "--metrics-file", "metrics",
-			"--on-end", "env >> environment", "--checkpoint", "all", "--tile-rows", "50", "--max-restarts", "0",
+			"--on-end", "env >> environment", "--checkpoint", "all", "--tile-rows", "50", "--max-restarts", "0", "--compression", "none",
 		}
 		local := append(slices.Clip(flags), "--checkpoint-dir", dir+"/jobs")
 

@@ -47,7 +47,7 @@ func resumeSharedCode(l harness.Folder, root string) {
 	id, _ := stopCode(l, "--checkpoint-dir "+root)
 	message := l.Run(2, "resume --checkpoint-dir "+root+" "+id)
 	wantCalls(l, 0)
-	l.Run(0, message[strings.Index(message, "run --resume"):])
+	l.Run(0, message[strings.Index(message, "convert --resume"):])
 	wantCalls(l, 1)
 }
 

@@ -1,6 +1,8 @@
 package hevc
 
-// Matrix converts samples to RGB of 8 bits, with the rounding of libheif 1.18.
+import "encoding/binary"
+
+// Matrix converts samples to RGB, with the rounding of libheif 1.18.
 type Matrix struct {
 	// factors has black and the gain of luma, the neutral value and the gain of chroma, and the shares
 	// of Cr in red, of Cb and Cr in green, and of Cb in blue.
@@ -35,6 +37,8 @@ func NewMatrix(code int, fullRange bool, depth int) *Matrix {
 
 // Painter converts parts of pictures to RGB on one thread.
 type Painter struct {
+	Deep bool // samples get 16 bits, little-endian, instead of 8
+
 	planes [3][]uint16
 	rgb    []byte
 }
@@ -44,9 +48,13 @@ type Painter struct {
 func (t *Painter) Paint(rows [][]byte, p *Image, m *Matrix, x, y int) {
 	odd := x & p.ShiftX
 	x -= odd
-	n := len(rows[0])/3 + odd
+	pixel, convert := 3, (*Matrix).convert
+	if t.Deep {
+		pixel, convert = 6, (*Matrix).convertDeep
+	}
+	n := len(rows[0])/pixel + odd
 	if room := n + 16; len(t.planes[0]) < room { // vectors read and write beyond n
-		t.planes, t.rgb = [3][]uint16{make([]uint16, room), make([]uint16, room), make([]uint16, room)}, make([]byte, 3*room)
+		t.planes, t.rgb = [3][]uint16{make([]uint16, room), make([]uint16, room), make([]uint16, room)}, make([]byte, pixel*room)
 	}
 	for i, row := range rows {
 		p.row(t.planes[0][:n], 0, x, y+i)
@@ -57,11 +65,11 @@ func (t *Painter) Paint(rows [][]byte, p *Image, m *Matrix, x, y int) {
 		}
 		luma := t.planes[0]
 		if p.Planes == 1 {
-			(&Matrix{identity: true}).convert(t.rgb, luma, luma, luma, n, &p.Format)
+			convert(&Matrix{identity: true}, t.rgb, luma, luma, luma, n, &p.Format)
 		} else {
-			m.convert(t.rgb, luma, t.planes[1], t.planes[2], n, &p.Format)
+			convert(m, t.rgb, luma, t.planes[1], t.planes[2], n, &p.Format)
 		}
-		copy(row, t.rgb[3*odd:])
+		copy(row, t.rgb[pixel*odd:])
 	}
 }
 
@@ -79,10 +87,31 @@ func (m *Matrix) convert(dst []byte, luma, blue, red []uint16, n int, f *Format)
 	default:
 		round := func(v float32) byte { return byte(clip(int(v+0.5)>>excess, 255)) }
 		for i, v := range luma[:n] {
-			y, cb, cr := float32((float32(v)-k[0])*k[1]), (float32(blue[i>>shift])-k[2])*k[3], (float32(red[i>>shift])-k[2])*k[3]
-			*(*[3]byte)(dst[3*i:]) = [3]byte{
-				round(y + float32(k[4]*cr)), round(y + float32(k[5]*cb) + float32(k[6]*cr)), round(y + float32(k[7]*cb)),
-			}
+			r, g, b := m.rgb(v, blue[i>>shift], red[i>>shift])
+			*(*[3]byte)(dst[3*i:]) = [3]byte{round(r), round(g), round(b)}
 		}
 	}
+}
+
+// convertDeep stretches the samples to 16 bits.
+func (m *Matrix) convertDeep(dst []byte, luma, blue, red []uint16, n int, f *Format) {
+	shift, gain := f.ShiftX&1, 65535/float32(int(1)<<f.Depth-1)
+	put := func(at int, v float32) {
+		binary.LittleEndian.PutUint16(dst[at:], uint16(clip(int(float32(v*gain)+0.5), 65535)))
+	}
+	for i, v := range luma[:n] {
+		r, g, b := float32(red[i>>shift]), float32(v), float32(blue[i>>shift])
+		if !m.identity {
+			r, g, b = m.rgb(v, blue[i>>shift], red[i>>shift])
+		}
+		put(6*i, r)
+		put(6*i+2, g)
+		put(6*i+4, b)
+	}
+}
+
+func (m *Matrix) rgb(luma, blue, red uint16) (r, g, b float32) {
+	k := &m.factors
+	y, cb, cr := float32((float32(luma)-k[0])*k[1]), (float32(blue)-k[2])*k[3], (float32(red)-k[2])*k[3]
+	return y + float32(k[4]*cr), y + float32(k[5]*cb) + float32(k[6]*cr), y + float32(k[7]*cb)
 }

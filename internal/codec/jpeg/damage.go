@@ -1,6 +1,11 @@
 package jpeg
 
-import "sync/atomic"
+import (
+	"bytes"
+	"sync/atomic"
+
+	"halorun/internal/notice"
+)
 
 // Damage says how much is wrong with the data of an image. A greater value is worse.
 type Damage int32
@@ -8,11 +13,10 @@ type Damage int32
 const (
 	// Undamaged data has no faults.
 	Undamaged Damage = iota
-	// Untidy data has bytes between its headers that belong to none, or lacks only its end marker.
-	// It ends exactly with its last block.
+	// Untidy data has bytes that belong to nothing, or lacks only its end marker. It has all its pixels.
 	Untidy
-	// Doubtful data does not provably end where its blocks do. An encoder may have added padding,
-	// or a part may be lost: zeros and most other bytes decode as valid blocks.
+	// Doubtful data does not end where its blocks do, so a part is wrong somewhere: zeros and most
+	// other bytes decode as valid blocks.
 	Doubtful
 	// Incomplete data lacks a part or has an invalid one. Its place in the image is grey, repeats
 	// other parts, or shows parts that belong elsewhere.
@@ -28,30 +32,59 @@ type tolerance struct {
 // accept records damage. It returns err if so much damage is refused.
 func (t *tolerance) accept(d Damage, err error) error {
 	if d > t.most {
-		return err
+		return d.Refusal(err)
 	}
 	t.worst.Note(d)
 	return nil
 }
 
+// Refusal adds the remedy to an error about damage.
+func (d Damage) Refusal(err error) error {
+	if d == Untidy {
+		return notice.Errorf("%w; leave out option strict to read it anyway", err)
+	}
+	return notice.Errorf("%w; option salvage reads what is left", err)
+}
+
 // Damage returns the worst damage in the parts of the file that have been read so far.
 func (m *Image) Damage() Damage { return m.tolerance.worst.Load() }
 
-// BeStrict makes the image refuse all damage. It returns an error if the header has some. It must be
+// Tolerate makes the image refuse any worse damage. It returns an error if the header has such. It must be
 // called before all methods that read rows.
-func (m *Image) BeStrict() error {
-	m.tolerance.most = Undamaged
-	if m.Damage() > Undamaged {
-		return errJunk
-	}
-	return nil
+func (m *Image) Tolerate(most Damage) error {
+	m.tolerance.most = most
+	return m.tolerance.accept(m.Damage(), errJunk)
 }
 
-// damageWithoutEnd judges a scan that has all its blocks, but after which the file ends. Zeros may
-// have replaced its last bytes, and an arithmetic decoder supplies missing ones by itself.
+// damageOfRest judges the bytes between the last block and the marker. They are padding if the encoder
+// has ended its last byte after that block, and if they are not further blocks that end in that way.
+func (e *entropy) damageOfRest() Damage {
+	if e.mayBeFilled() || (!e.fillsByte(0) && !e.fillsByte(0xff)) {
+		return Doubtful
+	}
+	if e.goesOn == nil && e.marker != markerEOI && e.buf[e.pos-int(e.n/8)] != 0 { // between scans, only zeros are padding
+		return Doubtful
+	}
+	if e.goesOn != nil && e.goesOn() {
+		return Doubtful
+	}
+	return Untidy
+}
+
+// mayBeFilled reports whether the last blocks may not be the file's: zeros may have replaced its end, and an
+// arithmetic decoder supplies missing bytes by itself.
+func (e *entropy) mayBeFilled() bool {
+	used := e.buf[:max(0, min(e.pos-int(e.n/8), e.end))]
+	zeros := []byte{0, 0}
+	if (!e.ended || e.marker == 0) && bytes.HasSuffix(e.buf[:e.end], zeros) { // an interrupted copy has them in place of the marker, too
+		zeros = zeros[:1]
+	}
+	return e.arithmetic != nil || bytes.HasSuffix(used, zeros)
+}
+
+// damageWithoutEnd judges a scan that has all its blocks, but after which the file ends.
 func (e *entropy) damageWithoutEnd() Damage {
-	endsWithZero := e.end > 0 && e.buf[e.end-1] == 0
-	if endsWithZero || e.arithmetic != nil {
+	if e.mayBeFilled() {
 		return Doubtful
 	}
 	return Untidy

@@ -3,6 +3,7 @@ package jpeg
 import (
 	"bytes"
 	"fmt"
+	"math/rand/v2"
 	"os/exec"
 	"slices"
 	"testing"
@@ -134,7 +135,7 @@ func TestDamagedAsDjpeg(t *testing.T) {
 func strictly(file []byte) (*testImage, error) {
 	m, err := shrunk(file, 1)
 	if err == nil {
-		err = m.BeStrict()
+		err = m.Tolerate(Undamaged)
 	}
 	if err != nil {
 		return nil, err
@@ -160,7 +161,7 @@ func TestDamage(t *testing.T) {
 			"no end":                   {file[:len(file)-2], Untidy},
 			"half an end":              {file[:len(file)-1], Untidy},
 			"bytes between the tables": {bytes.Replace(file, []byte{0xff, markerDHT}, []byte{1, 2, 0xff, markerDHT}, 1), Untidy},
-			"bytes before the end":     {append(bytes.Clone(file[:len(file)-2]), 1, 2, 0xff, markerEOI), Doubtful},
+			"bytes before the end":     {append(bytes.Clone(file[:len(file)-2]), 1, 2, 0xff, markerEOI), Untidy},
 			"a lost end":               {file[:len(file)-40], Incomplete},
 		} {
 			m, err := shrunk(c.file, 1)
@@ -250,5 +251,26 @@ func TestCompleteIsProven(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// The search for further blocks in padding changes no sample.
+func TestPaddingBeforeRestartMarkers(t *testing.T) {
+	rng, padded := rand.New(rand.NewPCG(1, 2)), 0
+	for _, whole := range append(variants(t), synthetic(rng), synthetic(rng), synthetic(rng)) {
+		scan := bytes.LastIndex(whole, []byte{0xff, markerSOS})
+		data := bytes.ReplaceAll(whole[scan:], []byte{0xff, markerRST0}, append(make([]byte, 200), 0xff, markerRST0))
+		m, err := shrunk(whole, 1)
+		if len(data) == len(whole[scan:]) || err != nil || m.IsArithmetic() {
+			continue
+		}
+		padded++
+		want, _ := decodedAt(whole, 1, 64)
+		if got, err := decodedAt(slices.Concat(whole[:scan], data), 1, 64); err != nil || !bytes.Equal(got.data, want.data) {
+			t.Errorf("a file of %d bytes has other samples: %v", len(whole), err)
+		}
+	}
+	if padded == 0 {
+		t.Error("no file has restart markers")
 	}
 }

@@ -23,7 +23,7 @@
 // The inverse DCT then returns fewer samples. Where only the mean of a block is needed, decoding
 // skips all other coefficients: damage to them stays unnoticed in progressive files.
 //
-// Damaged files are read as by libjpeg-turbo, unless BeStrict was called: missing blocks are grey, or
+// Damaged files are read as by libjpeg-turbo, unless Tolerate was called: missing blocks are grey, or
 // stay as coarse as the scans before have left them. Image.Damage says afterwards how bad it is.
 //
 // Abbreviated streams, as in TIFF files, are read with their separate tables.

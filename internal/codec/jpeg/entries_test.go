@@ -145,7 +145,7 @@ func checkParallel(t testing.TB, file []byte, rng *rand.Rand) {
 	shrink, strict, areas := 1<<max(0, rng.IntN(7)-3), rng.IntN(4) == 0, rng.IntN(2) == 0
 	open := func() *Image {
 		m, err := Parse(bytes.NewReader(file), int64(len(file)))
-		if err != nil || m.Width*m.Height > 1<<20 || !m.HasEntries() || (strict && m.BeStrict() != nil) {
+		if err != nil || m.Width*m.Height > 1<<20 || !m.HasEntries() || (strict && m.Tolerate(Undamaged) != nil) {
 			return nil
 		}
 		areas = m.Shrink(shrink) == nil && areas && m.InAreas()
@@ -189,7 +189,7 @@ func checkParallel(t testing.TB, file []byte, rng *rand.Rand) {
 		}
 		worst = max(worst, m.Damage())
 	}
-	if firstErr != wantErr || worst != whole.Damage() {
+	if fmt.Sprint(firstErr) != fmt.Sprint(wantErr) || worst != whole.Damage() {
 		t.Fatalf("the verdict is %v, %v instead of %v, %v; areas %t", worst, firstErr, whole.Damage(), wantErr, areas)
 	}
 }

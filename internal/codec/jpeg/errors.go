@@ -23,7 +23,7 @@ func damaged(format string, args ...any) error { return damageError(fmt.Sprintf(
 // isDamage reports whether an error says that the content of the file is wrong, not that reading it
 // failed.
 func isDamage(err error) bool {
-	_, is := err.(damageError)
+	_, is := errors.AsType[damageError](err)
 	return is
 }
 

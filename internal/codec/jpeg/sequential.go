@@ -22,6 +22,7 @@ type entropy struct {
 	arithmetic *arithmetic // decodes the data; nil: it is Huffman-coded
 
 	tolerance *tolerance
+	goesOn    func() bool // sequential.hasFurtherMCUs; nil for a progressive scan
 }
 
 // start begins a scan, or continues it after a restart marker.
@@ -75,11 +76,24 @@ func (e *entropy) passMarker() error {
 
 // toMarker skips the rest of the data before the marker. There should be none.
 func (e *entropy) toMarker() error {
-	more, err := e.pass()
-	if err == nil && more {
-		err = e.tolerance.accept(Doubtful, errJunk)
+	if !e.ended {
+		if err := e.fill(); err != nil {
+			return err
+		}
 	}
-	return err
+	if !e.hasRest() {
+		return nil
+	}
+
+	damage, refusal := e.damageOfRest(), errJunk
+	if damage == Doubtful {
+		refusal = damaged("its data does not end where its pixels do")
+	}
+	if err := e.skip(); err != nil {
+		return err
+	}
+	e.exhaust()
+	return e.tolerance.accept(damage, refusal)
 }
 
 func (e *entropy) wrongMarker(want byte) error {
@@ -102,9 +116,9 @@ var errCode = damaged("its data has an invalid Huffman code")
 // badCode returns the error for a code that cannot be read.
 func (e *entropy) badCode() error {
 	if e.overrun() {
-		return e.tooShort()
+		return Incomplete.Refusal(e.tooShort())
 	}
-	return errCode
+	return Incomplete.Refusal(errCode)
 }
 
 // blockPlace says where the coefficients of a block of an MCU are stored. The assembly depends on
@@ -172,7 +186,7 @@ var closedDecoders = sync.Pool{New: func() any {
 func newSequential(m *Image) (*sequential, error) {
 	d := closedDecoders.Get().(*sequential)
 	*d.source = source{src: m.src, size: m.size, portion: sourceSize, rawBuffer: d.rawBuffer, buf: d.buf}
-	d.entropy = entropy{source: d.source, tolerance: &m.tolerance}
+	d.entropy = entropy{source: d.source, tolerance: &m.tolerance, goesOn: d.hasFurtherMCUs}
 	d.planes, d.mcu = newPlanes(m, d.comps), d.mcu[:0]
 	for i := range d.tables {
 		d.tables[i].wrong = false
@@ -207,6 +221,19 @@ func newSequential(m *Image) (*sequential, error) {
 	}
 	d.entropy.start(m.first, m.first.data, 0)
 	return d, nil
+}
+
+// hasFurtherMCUs reports whether the rest of the data consists of whole MCUs. It uses that rest up, but leaves
+// the current chunk as it is.
+func (d *sequential) hasFurtherMCUs() (further bool) {
+	const most = 1 << 12 // a file of any size takes little time
+	coefs, only, wasWrong := make([]int16, len(d.coefs)), make([]bool, len(d.only)), d.sawInvalidCode()
+	for i := 0; i < most && !further && d.ready() == nil && d.blocks(d.mcu, 0, coefs, only, true) && !d.overrun(); i++ {
+		further = !d.hasRest() && d.fillsByte(0xff)
+	}
+	further = !d.sawInvalidCode() && further
+	d.tables[0].wrong = wasWrong
+	return further
 }
 
 // latch stores the quantisation table that a component uses in its first scan. Later changes to the

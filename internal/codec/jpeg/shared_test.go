@@ -59,7 +59,7 @@ func TestShareOnce(t *testing.T) {
 	counted := &counter{Reader: bytes.NewReader(file[:len(file)*3/4])}
 	m, err := Parse(counted, counted.Size())
 	if err == nil {
-		err = m.BeStrict()
+		err = m.Tolerate(Undamaged)
 	}
 	if err != nil {
 		t.Fatal(err)

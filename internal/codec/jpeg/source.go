@@ -187,17 +187,11 @@ func (s *source) exhaust() {
 	s.finish(s.marker)
 }
 
-// pass skips the rest of the data before the marker. It reports whether there was more than the bits
-// that complete the last byte.
-func (s *source) pass() (more bool, err error) {
-	if !s.ended {
-		if err := s.fill(); err != nil {
-			return false, err
-		}
-	}
-	more = !s.ended || 8*(s.end-s.pos)+int(s.n) >= 8
-	return more, s.skip()
-}
+// hasRest reports whether more comes before the marker than the bits that complete the last byte.
+func (s *source) hasRest() bool { return !s.ended || 8*(s.end-s.pos)+int(s.n) >= 8 }
+
+// fillsByte reports whether the bits that complete the current byte are those of filler.
+func (s *source) fillsByte(filler byte) bool { return (byte(s.acc>>56)^filler)>>(8-s.n%8) == 0 }
 
 // skip skips the rest of the data before the marker.
 func (s *source) skip() error {

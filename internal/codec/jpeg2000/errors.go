@@ -38,15 +38,18 @@ func isDamage(err error) bool {
 
 // tolerance decides whether damage is accepted, and remembers the worst. It is safe for concurrent use.
 type tolerance struct {
-	strict bool
-	worst  jpeg.WorstDamage
-	first  error // the damage that Open accepted, for BeStrict
+	refused jpeg.Damage // the least that is; 0: none
+	worst   jpeg.WorstDamage
+	first   error // the damage that Open accepted, for Tolerate
 }
 
 // accept records the damage that err describes. It returns err if that is refused, or is another kind of error.
 func (t *tolerance) accept(d jpeg.Damage, err error) error {
-	if err == nil || t.strict || !isDamage(err) {
+	if err == nil || !isDamage(err) {
 		return err
+	}
+	if t.refused > 0 && d >= t.refused {
+		return d.Refusal(err)
 	}
 	t.worst.Note(d)
 	return nil
@@ -56,9 +59,9 @@ func (t *tolerance) accept(d jpeg.Damage, err error) error {
 // blurred.
 func (m *Image) Damage() jpeg.Damage { return m.tolerance.worst.Load() }
 
-// BeStrict makes the image refuse all damage. It returns an error if Open has found some. It must be called before
+// Tolerate makes the image refuse any worse damage. It returns an error if Open has found such. It must be called before
 // Read and Ranges.
-func (m *Image) BeStrict() error {
-	m.tolerance.strict = true
-	return m.tolerance.first
+func (m *Image) Tolerate(most jpeg.Damage) error {
+	m.tolerance.refused = most + 1
+	return m.tolerance.accept(m.Damage(), m.tolerance.first)
 }

@@ -26,7 +26,7 @@ func samplesOfAllKinds(t testing.TB) (files [][]byte) {
 func readAll(data []byte, strict bool) (m *Image, pixels []byte, err error) {
 	m, err = Open(bytes.NewReader(data), int64(len(data)))
 	if err == nil && strict {
-		err = m.BeStrict()
+		err = m.Tolerate(jpeg.Undamaged)
 	}
 	if err == nil {
 		pixels, err = read(m, 0, whole(m, 0))

@@ -13,6 +13,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"halorun/internal/notice"
 	"halorun/internal/testutil/testfacts"
 	"halorun/internal/testutil/testsample"
 )
@@ -132,7 +133,7 @@ func TestTransparency(t *testing.T) {
 		_, want := mustDecode(t, made.file(0))
 		made.before = [][]byte{appendChunk(nil, "tRNS", make([]byte, 6))}
 		m, got := mustDecode(t, made.file(0))
-		if !bytes.Equal(got, want) || !testfacts.StateEach(m.Notices.Lines(), "alpha black") {
+		if !bytes.Equal(got, want) || !testfacts.StateEach(m.Notices.Without(notice.Palette).Lines(), "alpha black") {
 			t.Errorf("%v: notices %q", k, m.Notices)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 func (m *Image) describe() {
 	hasAlpha := m.colour == greyAlpha || m.colour == rgbAlpha
 	m.Stored = samples.Bytes(m.samples(), hasAlpha)
-	m.Stored.Type, m.Stored.Bits, m.Stored.Big, m.Stored.Manner = samples.Unsigned(m.Depth), m.Depth, true, samples.Libpng
+	m.Stored.Type, m.Stored.Bits, m.Stored.Big = samples.Unsigned(m.Depth), m.Depth, true
 }
 
 // Deliver sets the step that converts stored rows. It must be called before rows are read.

@@ -17,8 +17,7 @@
 // and CIE Lab.
 //
 // Image.Stored describes the decoded samples. Package samples converts them, by the step that
-// Image.Deliver gets. Of 8 bits, they have the same values as from libtiff's RGBA interface, which
-// OpenCV uses.
+// Image.Deliver gets.
 //
 // Package jpeg decodes JPEG. The samples equal those of libtiff with libjpeg: chroma is
 // interpolated within each strip or tile.

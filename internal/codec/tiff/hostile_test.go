@@ -427,7 +427,8 @@ func TestFixtures(t *testing.T) {
 	}
 	seen := 0
 	for _, f := range all {
-		if !strings.HasSuffix(f.Image, ".tif") {
+		needsOptions := strings.HasPrefix(f.Image, "rgba") || strings.HasPrefix(f.Image, "rgb16") // package raster gives them
+		if !strings.HasSuffix(f.Image, ".tif") || needsOptions {
 			continue
 		}
 		m, got := readPath(t, filepath.Join("../../raster/testdata/pictures", f.Image), Options{})

@@ -212,7 +212,7 @@ func (p *pyramid) open(d level, o Options) (m *Image, err error) {
 	if m.Sparse() {
 		m.blank = m.newBlank(background)
 	}
-	if m.unpack, err = d.unpacker(l, inBlock, m.blocks.blockW, expansion, o.Strict); err != nil {
+	if m.unpack, err = d.unpacker(l, inBlock, m.blocks.blockW, expansion, o.Tolerated); err != nil {
 		return nil, damaged(err)
 	}
 	if d.err != nil {

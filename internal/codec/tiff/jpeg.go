@@ -9,7 +9,6 @@ import (
 
 	"halorun/internal/codec/jpeg"
 	"halorun/internal/metadata"
-	"halorun/internal/notice"
 )
 
 // jpegImage parses a strip or tile compressed as JPEG, which must have width×height pixels. Some
@@ -118,15 +117,13 @@ func (r *jpegRows) Read(b []byte) (int, error) {
 
 func (r *jpegRows) close() { r.stream.Close() }
 
-var errStrict = notice.Errorf("its JPEG data is damaged; leave out option strict to read it anyway")
-
 // accept records the damage of a strip or tile, or refuses it.
 func (u *unpacker) accept(d jpeg.Damage) error {
 	switch {
 	case d == jpeg.Undamaged:
 	case d < jpeg.Incomplete && u.old != nil: // old JPEG has no rule for what follows the coded data
-	case u.strict:
-		return errStrict
+	case d > u.tolerated:
+		return d.Refusal(errors.New("its JPEG data is damaged"))
 	default:
 		u.damage.Note(d)
 	}

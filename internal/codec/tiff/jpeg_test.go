@@ -2,10 +2,10 @@ package tiff
 
 import (
 	"bytes"
-	"errors"
 	"testing"
 
 	"halorun/internal/codec/jpeg"
+	"halorun/internal/testutil/testfacts"
 )
 
 // Damaged strips and tiles have the samples that libtiff makes of them, unless they are refused.
@@ -33,8 +33,8 @@ func TestReadsDamagedJPEG(t *testing.T) {
 			file := p.file()
 			want := opened(t, writeFile(t, "damaged.tif", file), 3, "tiff2rgba", "-c", "none")
 			for _, mode := range []mode{modeWhole, modeRows} {
-				for _, strict := range []bool{false, true} {
-					m, err := parse(file, Options{Strict: strict})
+				for _, most := range []jpeg.Damage{jpeg.Undamaged, jpeg.Untidy, jpeg.Incomplete} {
+					m, err := parse(file, Options{Tolerated: most})
 					if err != nil {
 						t.Fatal(err)
 					}
@@ -43,8 +43,12 @@ func TestReadsDamagedJPEG(t *testing.T) {
 					if err == nil {
 						err = equalRows(got, want)
 					}
-					if strict && !errors.Is(err, errStrict) || !strict && (err != nil || m.Damage() != test.damage) {
-						t.Errorf("%s, tiles of %d, mode %d, strict %t: damage %d, %v", name, tile, mode, strict, m.Damage(), err)
+					asWanted := err == nil && m.Damage() == test.damage
+					if test.damage > most {
+						asWanted = testfacts.States(err, map[jpeg.Damage]string{jpeg.Untidy: "strict", jpeg.Incomplete: "salvage"}[test.damage])
+					}
+					if !asWanted {
+						t.Errorf("%s, tiles of %d, mode %d, up to %d: damage %d, %v", name, tile, mode, most, m.Damage(), err)
 					}
 				}
 			}

@@ -323,11 +323,7 @@ func (p *testImage) pixels(value func(v uint64) byte) [][]byte {
 				}
 			default:
 				for s := range 3 {
-					v := at(s)
-					if p.samples == 4 && p.extra != nil && p.extra[0] == 2 {
-						v = (v*at(3) + 127) / 255
-					}
-					px = append(px, v)
+					px = append(px, at(s))
 				}
 			}
 			for _, v := range px {
@@ -340,10 +336,7 @@ func (p *testImage) pixels(value func(v uint64) byte) [][]byte {
 
 // eight converts a sample to 8 bits without a scale.
 func (p *testImage) eight(v uint64) byte {
-	switch {
-	case p.bits == 16 && p.photometric == colourRGB:
-		return byte((v + 128) / 257)
-	case p.bits > 8:
+	if p.bits > 8 {
 		return byte(v >> (p.bits - 8))
 	}
 	return byte(float64(v*255)/float64(int(1)<<p.bits-1) + 0.5)

@@ -1,5 +1,7 @@
 package tiff
 
+import "halorun/internal/codec/jpeg"
+
 // Options say what to read from a file, and how.
 type Options struct {
 	// Expect, unless nil, is told of tables before they are read. It also means that small reads are costly.
@@ -11,8 +13,8 @@ type Options struct {
 	// Level chooses among the page and its reduced copies. It gets Image.Levels and returns an index.
 	// nil chooses the page itself.
 	Level func(sizes [][2]int, orientation int) (int, error)
-	// Strict refuses damaged JPEG data, which is otherwise read as libtiff reads it.
-	Strict bool
+	// Tolerated is the worst damage of JPEG data that is read, as libtiff reads it.
+	Tolerated jpeg.Damage
 	// SRGB converts CIE Lab as colour management does, and not as libtiff does.
 	SRGB bool
 	// Whole raises the limit in bytes up to which a block is decoded at once, so that several readers can share

@@ -16,7 +16,7 @@ import (
 func (d *directory) samples(l layout) (s samples.Layout, err error) {
 	s = samples.Layout{
 		Type: l.sampleType(), Bits: l.bits, Big: d.order == binary.BigEndian, Bands: l.samples, Planar: l.planar,
-		Inverted: l.photometric == whiteIsZero, Manner: samples.Libtiff, NoRange: l.noRange(), NotRGB: l.colours() == 1,
+		Inverted: l.photometric == whiteIsZero, AsLibtiff: true, NoRange: l.noRange(), NotRGB: l.colours() == 1,
 	}
 	if l.padding > 0 && l.format == sampleUnsigned {
 		s.Bits, s.Padded = l.depth(), true

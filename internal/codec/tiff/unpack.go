@@ -24,7 +24,7 @@ type unpacker struct {
 	expansion int64
 	tables    []byte // for JPEG
 	old       *oldJPEG
-	strict    bool // damaged JPEG data is refused
+	tolerated jpeg.Damage
 	damage    jpeg.WorstDamage
 	zstd      *zstd.Decoder
 }
@@ -55,8 +55,8 @@ const maxZstdWindow = 128 << 20
 // maxJPEGTables is the most bytes of JPEG tables; all possible tables together are smaller.
 const maxJPEGTables = 64 << 10
 
-func (d *directory) unpacker(l layout, inBlock, blockW int, expansion int64, strict bool) (*unpacker, error) {
-	u := &unpacker{layout: l, file: d.file, inBlock: inBlock, blockW: blockW, expansion: expansion, strict: strict}
+func (d *directory) unpacker(l layout, inBlock, blockW int, expansion int64, tolerated jpeg.Damage) (*unpacker, error) {
+	u := &unpacker{layout: l, file: d.file, inBlock: inBlock, blockW: blockW, expansion: expansion, tolerated: tolerated}
 	switch {
 	case l.compression == compressZstd || l.around == compressZstd:
 		var err error

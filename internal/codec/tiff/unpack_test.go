@@ -9,7 +9,7 @@ import (
 
 // Some programs give the last strip as many rows as the others.
 func TestZstdLongerThanItsBlock(t *testing.T) {
-	u, err := new(directory).unpacker(layout{compression: compressZstd}, 1, 1, 1, false)
+	u, err := new(directory).unpacker(layout{compression: compressZstd}, 1, 1, 1, 0)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -34,7 +34,6 @@ type Image struct {
 	Corrections []string    // name the reasons why earlier versions read something else
 
 	x, y, band   int                   // indexes of axes; band is -1 if there is none
-	keepsAll     bool                  // channels get no names if a Writer has only numbered them
 	named        bool                  // some axis has a known name or a type, so bands are not guessed
 	given        string                // Store.Axes
 	rgb          bool                  // a Writer has written the bands as RGB
@@ -123,8 +122,6 @@ type Store struct {
 	Remote *Remote // may be nil
 	Name   string  // of Root, which tells a level of a GeoZarr which one it is
 	Axes   string  // a letter of tczyx for each dimension, or ""
-	// KeepsAll leaves channels without names if a Writer has only numbered them.
-	KeepsAll bool
 }
 
 // First reads the metadata of the one image of a Zarr, or of its first series.
@@ -137,7 +134,7 @@ func (s Store) First() (*Image, error) {
 }
 
 func (s Store) first(n *node) (m *Image, err error) {
-	m = &Image{remote: s.Remote, given: s.Axes, keepsAll: s.KeepsAll}
+	m = &Image{remote: s.Remote, given: s.Axes}
 	if n, err = m.choose(n, s.Open); err != nil {
 		return nil, err
 	}

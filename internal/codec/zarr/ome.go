@@ -133,9 +133,7 @@ func (m *Image) readOME(n *node, open Opener) error {
 	}
 	m.Nodata, m.group, m.listedLevels = cmp.Or(m.Nodata, n.nodata()), n, len(levels)
 	m.Masked = m.Alpha && string(n.Attributes[maskKey]) == "true" && !slices.ContainsFunc(m.Levels, func(l Level) bool { return l.files.chunk[m.band] > 1 })
-	if n.Attributes[tagsKey] != nil || m.keepsAll {
-		m.withoutDefaultChannels()
-	}
+	m.withoutDefaultChannels()
 	m.RGB = string(n.Attributes[rgbKey]) == "true" && m.Bands > 3
 	m.listRest(n.Attributes, groupKeys)
 	if names := n.timeNames(); names != nil {

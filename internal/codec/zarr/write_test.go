@@ -195,9 +195,7 @@ func TestAWrittenMaskHidesPixels(t *testing.T) {
 	writeSlab(t, f, w, w, pyramid.Chunk{}, want)
 	writeMetadata(t, f, w)
 
-	s := f.store("")
-	s.KeepsAll = true
-	m := first(t, s)
+	m := first(t, f.store(""))
 	if !m.Masked || len(m.Metadata(0, 0).Axes.Channels) != 1 {
 		t.Fatal("the mask counts as a channel")
 	}

@@ -24,7 +24,7 @@ const Version = "2"
 
 // Protocol is the first argument of halorun-codec. Raise its second number with every change of the
 // arguments or the tasks.
-const Protocol = Version + ".2"
+const Protocol = Version + ".3"
 
 // What the program does, as the first word of a task.
 const (
@@ -32,6 +32,9 @@ const (
 	DecodeAlpha = "decode-alpha" // also alpha
 	Encode      = "encode"       // encodes a WebP; the width, height, channels and quality follow
 )
+
+// Deep follows a task that decodes if its samples have 16 bits, little-endian, instead of 8.
+const Deep = "deep"
 
 // Lossless is a quality for Encode.
 const Lossless = "lossless"

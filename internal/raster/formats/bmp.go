@@ -19,11 +19,12 @@ var _ = raster.Register(raster.Format{
 		Parse: parseBMP,
 	},
 	Writes: raster.Encoding{
-		Code:    raster.Code{Codec: "halorun/bmp", Doc: "grey or RGB; at most 4 GiB"},
-		Meta:    metadata.Capacity{Resolution: metadata.OwnResolution},
-		Check:   checkBMP,
-		Parts:   true,
-		Encoder: func(o raster.Output) raster.Encoder { return bmpEncoder{o} },
+		ForScreens: true,
+		Code:       raster.Code{Codec: "halorun/bmp", Doc: "grey or RGB; at most 4 GiB"},
+		Meta:       metadata.Capacity{Resolution: metadata.OwnResolution},
+		Check:      checkBMP,
+		Parts:      true,
+		Encoder:    func(o raster.Output) raster.Encoder { return bmpEncoder{o} },
 		Joiner: func(o raster.Output, _ raster.Encoder, to raster.Destination) raster.Joiner {
 			return plainJoiner{to, bmpEncoder{o}.header()}
 		},

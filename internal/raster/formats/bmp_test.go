@@ -65,16 +65,14 @@ func TestRefusedBMPs(t *testing.T) {
 func TestMasksOfBMP(t *testing.T) {
 	for name, c := range map[string]struct {
 		content      []byte
-		keepsAll     bool
 		want, notice string
 	}{
-		"alpha":        {bmpOf(40, 1, 32, 6, words(0xff, 0xff00, 0xff0000, 0xff000000), "abcd"), false, "abcd", ""},
-		"unused masks": {bmpOf(108, 1, 24, 0, words(1, 2, 4, 8), "cba\x00"), false, "abc", ""},
-		"no blue":      {bmpOf(40, 1, 16, 3, words(0x1f, 0x3e0, 0), "\xff\xff\x00\x00"), false, "\xf8\xf8\x00", ""},
-		"stretched":    {bmpOf(40, 1, 16, 3, words(0x1f, 0x3e0, 0), "\xff\xff\x00\x00"), true, "\xff\xff\x00", ""},
-		"10 bits":      {bmpOf(40, 1, 32, 3, words(0x3ff, 0xffc00, 0x3ff00000), words(0x3ff|4<<10)), true, "\xff\x01\x00", "10 8"},
+		"alpha":        {bmpOf(40, 1, 32, 6, words(0xff, 0xff00, 0xff0000, 0xff000000), "abcd"), "abcd", ""},
+		"unused masks": {bmpOf(108, 1, 24, 0, words(1, 2, 4, 8), "cba\x00"), "abc", ""},
+		"stretched":    {bmpOf(40, 1, 16, 3, words(0x1f, 0x3e0, 0), "\xff\xff\x00\x00"), "\xff\xff\x00", ""},
+		"10 bits":      {bmpOf(40, 1, 32, 3, words(0x3ff, 0xffc00, 0x3ff00000), words(0x3ff|4<<10)), "\xff\x01\x00", "10 8"},
 	} {
-		o := asking(raster.Request{Alpha: raster.AlphaKeep, Policy: samples.Policy{KeepsAll: c.keepsAll}})
+		o := asking(raster.Request{Alpha: raster.AlphaKeep})
 		in, got, err := oneFile(c.content).read(t, "in", o)
 		if string(got) != c.want || mentions(in.Notices, c.notice) != (c.notice != "") {
 			t.Errorf("%s: %q, %q, %v", name, got, in.Notices, err)

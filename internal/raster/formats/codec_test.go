@@ -174,7 +174,7 @@ func testDecodingHEIF(t *testing.T) {
 	}
 
 	decodeWith := func(content []byte, create scratch.Maker) (*decodedRows, error) {
-		return decode(io.NewSectionReader(bytes.NewReader(content), 0, int64(len(content))), false, create)
+		return decode(io.NewSectionReader(bytes.NewReader(content), 0, int64(len(content))), []string{codec.Decode}, create)
 	}
 	for n := range 4 {
 		if _, err := decodeWith(m.contents["in"], failingScratch(1+n/2, n%2 == 0)); !errors.As(err, new(*scratch.Error)) {

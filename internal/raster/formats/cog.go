@@ -1,7 +1,6 @@
 package formats
 
 import (
-	"cmp"
 	"slices"
 
 	"halorun/internal/codec/pyramid"
@@ -42,13 +41,9 @@ var _ = raster.Register(raster.Format{
 		Types: raster.AllTypes, AnyBands: true, Palette: true, Alpha: true, Usual: "deflate",
 		Compressions: tiffCompressions, UsesCompressor: tiffUsesCompressor, Meta: tiffCapacity,
 		Levels: raster.AlwaysLevels, Masks: raster.MasksBesideJPEG, White: raster.WhiteAsHint, Rules: tiffRules{},
-		Container: func(o raster.Output) (_ pyramid.Container, err error) {
+		Container: func(o raster.Output) (pyramid.Container, error) {
 			o.Pyramid = true
-			if o.Compression == "" {
-				o.Compression, o.Level, err = raster.ParseCompression(o.Format, o.Writes().Usual)
-			}
-			c, refused := tiffTiles(o, tiff.COG)
-			return c, cmp.Or(err, refused)
+			return tiffTiles(o, tiff.COG)
 		},
 	},
 })

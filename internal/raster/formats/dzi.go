@@ -48,7 +48,7 @@ var deepZoomLayout = storage.Folder{Roots: []string{deepzoom.Description}, Files
 // tilesEncoding returns the Encoding of a folder of tiles with a usual compression.
 func tilesEncoding(doc, usual string, scheme func(raster.Output) deepzoom.Scheme) raster.Encoding {
 	return raster.Encoding{
-		Codec: "halorun/deepzoom", Doc: doc,
+		Codec: "halorun/deepzoom", Doc: doc, ForScreens: true,
 		Alpha: true, Quality: true,
 		Compressions: []raster.Compression{{Name: "jpeg"}, {Name: "png", Least: 1, Most: 9, Usual: 1}}, Usual: usual,
 		Levels: raster.AlwaysLevels, UsualQuality: 75, // as in libvips

@@ -40,14 +40,14 @@ func isDeepZoom(begin []byte) bool {
 // deepZoom reads one level. Its first tile decides the bands of the image.
 type deepZoom struct {
 	*deepzoom.Image
-	file    source.File
-	folder  string
-	level   int
-	first   raster.Info
-	step    *samples.Step
-	strict  bool
-	decoded atomic.Int64
-	damage  jpeg.WorstDamage
+	file      source.File
+	folder    string
+	level     int
+	first     raster.Info
+	step      *samples.Step
+	tolerated jpeg.Damage
+	decoded   atomic.Int64
+	damage    jpeg.WorstDamage
 }
 
 func openDeepZoom(src *io.SectionReader) (*deepZoom, error) {
@@ -105,9 +105,9 @@ func parseDeepZoom(src *io.SectionReader, o raster.Options) (*source.Header, err
 		h.Full = h.Levels[0]
 	}
 	h.Stored = samples.Bytes(z.first.Channels, z.first.Alpha)
-	h.Stored.Type, h.Stored.Bits, h.Stored.Manner = z.first.Type, 8*z.first.Type.Bytes(), samples.Libpng
+	h.Stored.Type, h.Stored.Bits = z.first.Type, 8*z.first.Type.Bytes()
 	h.Deliver = func(s *samples.Step) (source.Source, error) {
-		z.step, z.strict = s, o.Strict
+		z.step, z.tolerated = s, o.Tolerated()
 		side := z.Chunk.Width + 2*z.Overlap
 		c := source.Chunks{Work: tileWork(min(side, h.Width), min(side, h.Height)), Packed: true}
 		c.Width, c.Height = min(z.Chunk.Width, h.Width), min(z.Chunk.Height, h.Height)
@@ -187,7 +187,7 @@ func (z *deepZoom) openTile(b pyramid.Chunk, t *tileBuffers) (source.Source, err
 	if !f.Reads.Recognise(t.file) {
 		return nil, errors.New("the tile is neither a JPEG nor a PNG")
 	}
-	s, err := f.Open(raster.Options{MaxPixels: math.MaxInt64, Alpha: raster.AlphaKeep, Depth: raster.DepthKeep})
+	s, err := f.Open(raster.Options{MaxPixels: math.MaxInt64, Alpha: raster.AlphaKeep, Depth: raster.DepthKeep, Salvage: true}) // readTile judges it
 	if err != nil {
 		return nil, err
 	}
@@ -252,8 +252,8 @@ func (z *deepZoom) readTile(b pyramid.Chunk, t *tileBuffers, to source.Box) erro
 		z.step.Row(rows[i], stored, left, nil)
 	}
 	damage := s.Tally().Damage.Extent()
-	if damage == jpeg.Incomplete || (z.strict && damage != jpeg.Undamaged) {
-		return errors.New("damaged jpeg: data is missing or wrong")
+	if damage > z.tolerated {
+		return damage.Refusal(errors.New("damaged jpeg: data is missing or wrong"))
 	}
 	z.damage.Note(damage)
 	return nil

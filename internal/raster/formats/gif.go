@@ -21,8 +21,9 @@ var _ = raster.Register(raster.Format{
 		Pages: raster.Paging{Count: gifFrames, Frames: gifAnimation},
 	},
 	Writes: raster.Encoding{
+		ForScreens: true,
 		Code: raster.Code{Codec: "halorun/gif", Doc: "up to 256 colours exactly; otherwise the 256 that represent the whole image or frame best; " +
-			"an animation with --page all"},
+			"also animations"},
 		Alpha: true, OneBitAlpha: true, MaxSide: math.MaxUint16, Rules: gifRules{}, Encoder: newWholeEncoder,
 		Joiner: func(o raster.Output, _ raster.Encoder, to raster.Destination) raster.Joiner {
 			return gif.NewWriter(gifOutput(o), to, o.Scratch)

@@ -7,12 +7,12 @@ import (
 
 	"halorun/internal/codec/heif"
 	"halorun/internal/metadata"
-	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/raster/codec"
 	"halorun/internal/raster/source"
 	"halorun/internal/samples"
 	"halorun/internal/scratch"
+	"halorun/kernels/dtype"
 )
 
 var (
@@ -57,20 +57,23 @@ func parseHEIF(format string, src *io.SectionReader, o raster.Options) (*source.
 	} else if m.Alpha {
 		h.Notices.Add(metadata.NoAlpha())
 	}
+	task := []string{map[bool]string{false: codec.Decode, true: codec.DecodeAlpha}[h.Stored.Alpha > 0]}
+	keepsDepth := o.Policy.Depth >= samples.KeepDepth || o.Scale != nil || o.Depth != ""
+	if m.Depth > 8 && keepsDepth && o.Depth != raster.Depth8 {
+		h.Stored.Type, h.Stored.Bits, task = dtype.Uint16, 16, append(task, codec.Deep)
+		h.Corrections = append(h.Corrections, "depth of HEIF")
+	}
 	h.Deliver = func(s *samples.Step) (source.Source, error) {
-		if m.Depth > 8 { // the decoders give only 8 bits
+		if m.Depth > 8 { // the samples are not the stored ones
 			s.Converted, s.Gain = true, 0
-			if o.Policy.Depth >= samples.KeepDepth || o.Scale != nil || o.Depth != "" && o.Depth != raster.Depth8 {
-				h.Notices.Add(notice.Of("%d bits reduced to 8 while decoding", m.Depth).Advise("'vips copy' makes a PNG with all of them"))
-			}
 		}
 		least := codec.ProgramBytes + m.ModuleMemory()
-		need := source.Need{Full: least + int64(m.Width)*int64(m.Height)*4, Least: least}
+		need := source.Need{Full: least + int64(m.Width)*int64(m.Height)*4*int64(h.Stored.Type.Bytes()), Least: least}
 		return h.Streamed(need, need, func(b source.Budget) (source.Stream, error) {
 			if err := m.CheckFrames(); err != nil {
 				return nil, source.Refuse(err)
 			}
-			return decode(src, h.Stored.Alpha > 0, b.Scratch)
+			return decode(src, task, b.Scratch)
 		}).Converted(), nil
 	}
 	if m.Multiplied && h.Stored.Alpha > 0 {
@@ -85,7 +88,7 @@ type decodedRows struct {
 	at   int64
 }
 
-func decode(src *io.SectionReader, withAlpha bool, create scratch.Maker) (*decodedRows, error) {
+func decode(src *io.SectionReader, task []string, create scratch.Maker) (*decodedRows, error) {
 	if create == nil {
 		create = scratch.InMemory
 	}
@@ -101,11 +104,7 @@ func decode(src *io.SectionReader, withAlpha bool, create scratch.Maker) (*decod
 	if err != nil {
 		return nil, err
 	}
-	do := codec.Decode
-	if withAlpha {
-		do = codec.DecodeAlpha
-	}
-	if err := codec.Run(image.Descriptor(), f, do); err != nil {
+	if err := codec.Run(image.Descriptor(), f, task[0], task[1:]...); err != nil {
 		f.Close()
 		return nil, err
 	}

@@ -14,7 +14,7 @@ func heifFixture(t *testing.T, name string) *memoryFiles {
 }
 
 func TestHeadersOfHEIF(t *testing.T) {
-	const animated = "alpha of animated AVIF"
+	const animated, deep = "alpha of animated AVIF", "depth of HEIF"
 	keeps := raster.Request{Alpha: raster.AlphaKeep}
 	for i, c := range []struct {
 		name string
@@ -30,9 +30,9 @@ func TestHeadersOfHEIF(t *testing.T) {
 		{"film.avif", keeps, "AV1", "", animated},
 		{"deep.avif", raster.Request{}, "AV1", "", ""},
 		{"deep.avif", raster.Request{Depth: raster.Depth8}, "AV1", "", ""},
-		{"deep.avif", raster.Request{Depth: raster.Depth16}, "AV1", "vips", ""},
-		{"deep.avif", raster.Request{Scale: &source.Scale{Max: 9}}, "AV1", "vips", ""},
-		{"deep.avif", raster.Request{Policy: samples.Policy{Depth: samples.KeepDepth}}, "AV1", "vips", ""},
+		{"deep.avif", raster.Request{Depth: raster.Depth16}, "AV1", "", deep},
+		{"deep.avif", raster.Request{Scale: &source.Scale{Max: 9}}, "AV1", "", deep},
+		{"deep.avif", raster.Request{Policy: samples.Policy{Depth: samples.KeepDepth}}, "AV1", "", deep},
 	} {
 		c.MaxPixels = 1 << 30
 		f, err := raster.Identify(heifFixture(t, c.name).root(t, "in"), raster.Options{})
@@ -40,10 +40,11 @@ func TestHeadersOfHEIF(t *testing.T) {
 		s, err := f.Open(asking(c.Request))
 		must(t, err)
 		h := s.Describe()
-		for _, fact := range []string{"alpha", "vips"} {
-			if mentions(h.Notices, fact) != (fact == c.notice) {
-				t.Errorf("case %d: the notices are %q", i, h.Notices)
-			}
+		if mentions(h.Notices, "alpha") != (c.notice == "alpha") {
+			t.Errorf("case %d: the notices are %q", i, h.Notices)
+		}
+		if (h.Stored.Bits == 16) != (c.corrections == deep) {
+			t.Errorf("case %d: %d bits are decoded", i, h.Stored.Bits)
 		}
 		if h.Alpha != (c.Alpha != "" && c.name != "plain.heic") {
 			t.Errorf("case %d: alpha is %v", i, h.Alpha)

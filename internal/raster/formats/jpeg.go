@@ -56,10 +56,8 @@ func parseJPEG(src *io.SectionReader, o raster.Options) (*source.Header, error) 
 	if err != nil {
 		return nil, err
 	}
-	if o.Strict {
-		if err := m.BeStrict(); err != nil {
-			return nil, err
-		}
+	if err := m.Tolerate(o.Tolerated()); err != nil {
+		return nil, err
 	}
 	h := source.NewHeader(m.Width, m.Height, samples.Bytes(m.Channels, false))
 	h.Meta, h.Notices = m.Meta, m.Notices
@@ -71,10 +69,8 @@ func parseJPEG(src *io.SectionReader, o raster.Options) (*source.Header, error) 
 	if m.CMYK() {
 		m.Inks = h.Inks(m.InkProfile, o.Request)
 	}
-	if len(m.InkProfile) > 0 && !o.SRGB {
-		h.Notices.Add(notice.Of("ICC profile dropped: CMYK became RGB without it").Use("profile=srgb", "{} uses it"))
-	} else if m.CMYK() && !o.SRGB {
-		h.Notices.Addf("CMYK became RGB: Halorun does not read the inks of a JPEG")
+	if m.CMYK() && m.Inks == nil && !o.SRGB {
+		h.Notices.Addf("CMYK became RGB by a formula, without a profile")
 	}
 	if o.Shrink != 0 {
 		// The limits apply to the full size, which determines how long decoding takes.

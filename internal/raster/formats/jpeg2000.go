@@ -83,7 +83,7 @@ func withReader(err error) error {
 func jpeg2000Layout(m *jpeg2000.Image) samples.Layout {
 	palette := m.KeepIndexes()
 	l := samples.Layout{
-		Type: samples.Unsigned(m.Bits), Bits: m.Bits, Padded: true, Bands: m.Channels, Manner: samples.Libtiff, Associated: m.Premultiplied,
+		Type: samples.Unsigned(m.Bits), Bits: m.Bits, Padded: true, Bands: m.Channels, AsLibtiff: true, Associated: m.Premultiplied,
 		Palette: palette, ClearPalette: slices.ContainsFunc(palette, func(c color.NRGBA64) bool { return c.A != 0xffff }),
 	}
 	l.GreyPalette = palette != nil && m.Space == jpeg2000.Grey
@@ -111,8 +111,8 @@ func jpeg2000Layout(m *jpeg2000.Image) samples.Layout {
 
 func parseJPEG2000(src *io.SectionReader, o raster.Options) (*source.Header, error) {
 	m, h, err := openJPEG2000(src, o)
-	if err == nil && o.Strict {
-		err = m.BeStrict()
+	if err == nil {
+		err = m.Tolerate(o.Tolerated())
 	}
 	if err != nil {
 		return nil, err

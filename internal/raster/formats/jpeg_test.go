@@ -22,13 +22,13 @@ func TestNoticesOfJPEG(t *testing.T) {
 		{"a.mjpeg", slices.Concat(withEXIF, withEXIF), false, "reader=video"},
 		{"a.jpg", slices.Concat(withEXIF, withEXIF), false, ""}, // a photograph with its preview
 		{"a.MRXS", plain, false, "reader=openslide"},
-		{"a.jpg", profiled, false, "profile=srgb"},
-		{"a.jpg", profiled, true, ""},
+		{"a.jpg", profiled, false, "approximate"},
+		{"a.jpg", profiled, true, "approximate"},
 		{"a.jpg", inks, false, ""},
 	} {
 		in, _, err := (&memoryFiles{contents: contents{c.name: c.content}}).read(t, c.name, asking(raster.Request{SRGB: c.srgb}))
 		must(t, err)
-		for _, fact := range []string{"reader=video", "reader=openslide", "profile=srgb"} {
+		for _, fact := range []string{"reader=video", "reader=openslide", "approximate"} {
 			if mentions(in.Notices, fact) != (fact == c.notice) {
 				t.Errorf("%s, want %q: %q", c.name, c.notice, in.Notices)
 			}

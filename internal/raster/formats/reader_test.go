@@ -197,7 +197,7 @@ func planesOfLayer(layers []int, layer int) (planes []int) {
 func (l *library) testMask(t *testing.T) {
 	a := arrayOf("yx", 2, 4)
 	a.Descr, a.HasValid, a.Nodata = "|u1", true, []string{"99"}
-	s, err := l.open(t, a, raster.Request{Policy: samples.Policy{Missing: samples.HeedNodata}})
+	s, err := l.open(t, a, raster.Request{Policy: samples.Policy{Missing: samples.HeedAll, Mask: samples.MaskAsValue}})
 	must(t, err)
 	defer s.Close()
 	rows := [][]byte{make([]byte, 2), make([]byte, 2)}
@@ -452,7 +452,7 @@ func (l *library) testWindows(t *testing.T) {
 		{raster.Request{Scale: window}, `"Display": {}`, ""},
 		{raster.Request{Scale: window}, `"Display": {"Lacking": true}`, "scale=auto"},
 		{raster.Request{Scale: window}, `"Display": {"Varies": true}`, "scale=MIN,MAX"},
-		{raster.Request{Policy: samples.Policy{KeepsAll: true}, Depth: raster.Depth8}, `"Display": {}`, "scale=window"},
+		{raster.Request{Depth: raster.Depth8}, `"Display": {}`, "scale=window"},
 		{into(pam), `"Display": {}`, "scale=window"},
 		{into(pam), `"Display": {}, "Descr": "|u1"`, ""},
 		{into(pam), `"Display": {}, "Levels": [{"Shape": [2, 2, 3]}]`, ""},

@@ -64,7 +64,7 @@ func parseTIFF(src *io.SectionReader, o raster.Options) (*source.Header, error) 
 
 // tiffOptions returns the options for a page in the given file.
 func tiffOptions(o raster.Options, object storage.Object) tiff.Options {
-	options := tiff.Options{Page: o.Page, Strict: o.Strict, SRGB: o.SRGB, Level: o.LevelAmong, Whole: 2 * o.Block}
+	options := tiff.Options{Page: o.Page, Tolerated: o.Tolerated(), SRGB: o.SRGB, Level: o.LevelAmong, Whole: 2 * o.Block}
 	if storage.IsRemote(object) {
 		options.Expect = func(at, n int64) { storage.Expect(object, at, n) }
 	}

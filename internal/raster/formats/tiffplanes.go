@@ -84,7 +84,7 @@ func (s *tiffSource) Arranged() *raster.Arrangement { return &s.Arrangement }
 
 // Stated is for source.StatedBy.
 func (s *tiffSource) Stated() source.Stated {
-	return source.Stated{NamesAxes: true, Incomplete: s.Stop.Dropped > 0, OnePage: len(s.Pages.At) == 1}
+	return source.Stated{NamesAxes: true, Incomplete: s.Stop.Dropped > 0}
 }
 
 // encode returns the tiffIndex as compressed JSON, which restore reads in another process.

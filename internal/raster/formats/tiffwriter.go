@@ -36,7 +36,7 @@ func tiffOutput(o raster.Output) tiff.Output {
 	if o.Writes().Masks == raster.NoMasks || o.BandPages { // OME knows no masks, so the value marks missing samples
 		masked = false
 	} else if o.UsesJPEG() && o.Nodata != "" && !masked { // JPEG changes the value at its borders
-		masked, o.Tag = true, metadata.Tagged
+		masked, o.Tagged = true, true
 	}
 	t := tiff.Output{
 		Width: o.Width, Height: o.Height, Channels: o.Channels, Type: o.Type, Alpha: o.Alpha, Palette: o.Palette, NotRGB: o.NotRGB, BandPages: o.BandPages,
@@ -46,7 +46,7 @@ func tiffOutput(o raster.Output) tiff.Output {
 	if masked {
 		t.Masked = o.Nodata
 	}
-	if !masked || o.Tag != metadata.Untagged {
+	if !masked || o.Tagged {
 		t.Meta = t.Meta.WithNoData(storedNodata(o))
 	}
 	if o.Compression != "" {

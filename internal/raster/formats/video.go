@@ -31,7 +31,7 @@ func videoFormat(name, title string, order int) raster.Format {
 	kind := raster.OutputKind{Pieces: func(o raster.Output) (pyramid.Container, error) { return o.PlainRows(), nil }, Join: joinVideo}
 	return raster.Format{Name: name, Title: title, Extensions: []string{name}, Order: order, Kind: kind, Writes: raster.Encoding{
 		Code:  raster.Code{Codec: "ffmpeg", Doc: "H.264 video with the times and the sound of INPUT, through PyAV or ffmpeg"},
-		Types: raster.UnsignedTypes, Quality: true, MaxSide: 16384, UsualQuality: raster.PhotoQuality,
+		Types: raster.UnsignedTypes, Quality: true, ForScreens: true, MaxSide: 16384, UsualQuality: raster.PhotoQuality,
 		Video: h264{}, Stack: videoStack,
 	}}
 }

@@ -25,7 +25,7 @@ var _ = raster.Register(raster.Format{
 		Pages:     raster.Paging{Count: webpFrames, Frames: webpAnimation},
 	},
 	Writes: raster.Encoding{
-		Code:    raster.Code{Codec: raster.ProgramCodec, Doc: "lossy or lossless; an animation with --page all"},
+		Code:    raster.Code{Codec: raster.ProgramCodec, Doc: "lossy or lossless; also animations"},
 		Purpose: "small, for web pages", Alpha: true, Quality: true, MaxSide: 16383,
 		Compressions: []raster.Compression{{Name: codec.Lossless}}, Usual: "lossy",
 		Meta: metadata.Capacity{ICC: metadata.MaxICC, EXIF: metadata.MaxEXIF, XMP: metadata.MaxXMP, Resolution: metadata.InEXIF},

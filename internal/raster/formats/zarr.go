@@ -48,7 +48,7 @@ func zarrOutput(o raster.Output) zarr.Output {
 		Width: o.Width, Height: o.Height,
 		Samples: o.ChunkSamples(),
 		Zarr2:   o.Format == "ome-zarr-0.4", Block: o.Block, BlockZ: o.BlockZ, Z: o.Z, Compression: o.Compression, Level: o.Level,
-		Labels: o.MarksLabels(), Mask: o.Mask == metadata.MaskIsAlpha && o.KeepsAll,
+		Labels: o.MarksLabels(), Mask: o.Mask == metadata.MaskIsAlpha,
 		RGB: o.LeadingRole() == metadata.Red,
 	}
 	z.Describe(o.Meta)
@@ -93,7 +93,7 @@ func (zarrRules) Finish(o *raster.Output) (notices notice.List) {
 		o.Kind, o.Filter = metadata.Labels, cmp.Or(o.Filter, pyramid.Nearest)
 		o.Corrections = append(o.Corrections, "mark of labels in Zarr")
 	}
-	if channels := o.Meta.Axes.Channels; o.NotRGB && (o.KeepsAll || o.Meta.Geo != nil) && len(channels) > 0 {
+	if channels := o.Meta.Axes.Channels; o.NotRGB && len(channels) > 0 {
 		channels[0].Apart = true
 	}
 	if a := o.Meta.Axes; o.Meta.Geo == nil {

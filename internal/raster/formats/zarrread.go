@@ -78,7 +78,7 @@ func zarrStore(src *io.SectionReader, asked raster.Options) zarr.Store {
 	list := func(folder string) iter.Seq2[string, error] {
 		return storage.LinksIn(o.File.Context, o.File.Object, folder, describesArray)
 	}
-	return zarr.Store{Root: src, Name: o.File.Name(), Open: open, List: list, Remote: remote, Axes: asked.Axes, KeepsAll: asked.Policy.KeepsAll}
+	return zarr.Store{Root: src, Name: o.File.Name(), Open: open, List: list, Remote: remote, Axes: asked.Axes}
 }
 
 // prefetchZarr implements Decoder.Locate.

@@ -45,7 +45,7 @@ func describe(d *vrt.Dataset, o source.Request) *source.Header {
 	h := source.NewHeader(d.Width, d.Height, samples.Layout{})
 	h.Corrections, h.Compression = d.Corrections, "of its sources"
 	n, t, first := len(d.Bands), d.Type, d.Bands[0]
-	l := samples.Layout{Type: t, Bits: 8 * t.Bytes(), Bands: n, Masked: d.Masked, Manner: samples.Libtiff}
+	l := samples.Layout{Type: t, Bits: 8 * t.Bytes(), Bands: n, Masked: d.Masked, AsLibtiff: true}
 	if l.Alpha = slices.IndexFunc(d.Bands, func(b vrt.Band) bool { return b.Colour == "alpha" }) + 1; l.Alpha == 1 {
 		l.Alpha = 0
 	}

@@ -81,7 +81,7 @@ func (s *member) open(ending string, level int, choose bandChoice) (r source.Sou
 		}
 	}()
 	o := source.Request{
-		MaxPixels: outer.MaxPixels, Memory: outer.Memory / 2, Spare: max(outer.Memory, outer.Spare), Scratch: outer.Scratch, Strict: outer.Strict,
+		MaxPixels: outer.MaxPixels, Memory: outer.Memory / 2, Spare: max(outer.Memory, outer.Spare), Scratch: outer.Scratch, Strict: outer.Strict, Salvage: outer.Salvage,
 		Level: level, Depth: samples.Keep, Policy: samples.Policy{Depth: samples.StoredValue}, Alpha: samples.Keep,
 	}
 	if level < 0 {

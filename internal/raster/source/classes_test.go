@@ -15,50 +15,27 @@ import (
 func TestObjectsOfAOneBitTIFFAreItsOnes(t *testing.T) {
 	for name, c := range map[string]struct {
 		policy   samples.Policy
-		manner   samples.Manner
+		libtiff  bool
 		inverted bool
 		want     []byte
 		notice   bool
 	}{
-		"page":            {samples.Policy{}, samples.Libtiff, true, []byte{0, 255}, false},
-		"classes":         {samples.Policy{Meaning: samples.Classes}, samples.Libtiff, true, []byte{1, 0}, true},
-		"labels":          {samples.Labels(), samples.Libtiff, true, []byte{1, 0}, false},
-		"white ones":      {samples.Policy{Meaning: samples.Classes}, samples.Libtiff, false, []byte{1, 0}, false},
-		"classes of PBM":  {samples.Policy{Meaning: samples.Classes}, samples.Netpbm, true, []byte{0, 255}, false},
-		"computed":        {samples.Policy{Meaning: samples.Objects}, samples.Libtiff, true, []byte{0, 255}, true},
-		"computed, white": {samples.Policy{Meaning: samples.Objects}, samples.Libtiff, false, []byte{255, 0}, false},
+		"page":            {samples.Policy{}, true, true, []byte{0, 255}, false},
+		"classes":         {samples.Policy{Meaning: samples.Classes}, true, true, []byte{1, 0}, true},
+		"labels":          {samples.Labels(), true, true, []byte{1, 0}, false},
+		"white ones":      {samples.Policy{Meaning: samples.Classes}, true, false, []byte{1, 0}, false},
+		"classes of PBM":  {samples.Policy{Meaning: samples.Classes}, false, true, []byte{0, 255}, false},
+		"computed":        {samples.Policy{Meaning: samples.Objects}, true, true, []byte{0, 255}, true},
+		"computed, white": {samples.Policy{Meaning: samples.Objects}, true, false, []byte{255, 0}, false},
 	} {
 		l := samples.Plain(1, 1)
-		l.Manner, l.Inverted = c.manner, c.inverted
+		l.AsLibtiff, l.Inverted = c.libtiff, c.inverted
 		h := rowHeader(2, l)
 
 		got := deliver(t, h, source.Request{Policy: c.policy}, 0x80)
 
 		if !bytes.Equal(got, c.want) || (len(h.Notices) > 0) != c.notice {
 			t.Errorf("%s: got %v with the notices %q", name, got, h.Notices.Lines())
-		}
-	}
-}
-
-func TestLabelsKeepTheirDepthIfTheResultHoldsIt(t *testing.T) {
-	onlyBytes := samples.Policy{Holds: samples.Capacity{Types: []dtype.Type{dtype.Uint8}}}
-	for name, c := range map[string]struct {
-		request source.Request
-		want    dtype.Type
-	}{
-		"by default":   {source.Request{}, dtype.Uint16},
-		"with a scale": {source.Request{Scale: &source.Scale{Max: 9}}, dtype.Uint8},
-		"as colours":   {source.Request{SRGB: true}, dtype.Uint8},
-		"in a JPEG":    {source.Request{Policy: onlyBytes}, dtype.Uint8},
-		"with a depth": {source.Request{Depth: samples.Eight}, dtype.Uint8},
-	} {
-		h := rowHeader(1, samples.Plain(1, 16))
-		h.Kind = metadata.Labels
-
-		deliver(t, h, c.request, 1, 2)
-
-		if h.Type != c.want || (len(h.Corrections) > 0) != (c.want == dtype.Uint16) {
-			t.Errorf("%s: got %v with the corrections %q", name, h.Type, h.Corrections)
 		}
 	}
 }
@@ -78,12 +55,10 @@ func TestOnlyOneBandOfIntegersIsMarkedAsLabels(t *testing.T) {
 }
 
 func TestThreeChannelsAreMeasurementsOnRequest(t *testing.T) {
-	for rule, want := range map[samples.ChannelRule]metadata.Kind{
-		samples.AsColours: metadata.Channels, samples.AsMeasurements: metadata.Measurements,
-	} {
+	for rule, want := range map[bool]metadata.Kind{false: metadata.Channels, true: metadata.Measurements} {
 		h := rowHeader(1, samples.Plain(3, 8))
 
-		deliver(t, h, source.Request{Axes: "yxc", Policy: samples.Policy{Channels: rule}}, 1, 2, 3)
+		deliver(t, h, source.Request{Axes: "yxc", Policy: samples.Policy{AreMeasurements: rule}}, 1, 2, 3)
 
 		if h.Kind != want {
 			t.Errorf("rule %v: got the kind %v, want %v", rule, h.Kind, want)

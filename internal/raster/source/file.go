@@ -73,7 +73,7 @@ func (f File) Cancelled() error {
 
 // ErrNoLinks says that a file must not open others.
 var ErrNoLinks = errors.New("it refers to other files, which are not read for uploads, streams, or files with the extension of another format; " +
-	"name it as INPUT of 'halorun run'")
+	"name it as INPUT of 'halorun convert'")
 
 // Link opens a file to which the image refers; see storage.Linker. The caller must close it.
 func (f File) Link(name string) (storage.File, error) {

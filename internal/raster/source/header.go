@@ -8,7 +8,6 @@ import (
 
 	"halorun/internal/codec/icc"
 	"halorun/internal/metadata"
-	"halorun/internal/notice"
 	"halorun/internal/samples"
 	"halorun/kernels/dtype"
 )
@@ -95,15 +94,10 @@ func (h *Header) SetNodata(values []dtype.Nodata) {
 	}
 }
 
-// TakeAsChannels applies Policy.Channels to the alpha of a TIFF. By default, tifffile stores any four channels as RGBA.
+// TakeAsChannels applies Policy.AreMeasurements to the alpha of a TIFF. By default, tifffile stores any four channels as RGBA.
 func (h *Header) TakeAsChannels(o Request) {
-	switch l := &h.Stored; {
-	case l.Alpha == 0 || len(o.Bands) > 0:
-	case o.Policy.Channels == samples.AsMeasurements:
+	if len(o.Bands) == 0 && o.Policy.AreMeasurements {
 		h.DenyAlpha()
-	default:
-		h.Notices.Add(notice.Of("channel %d counts as alpha, as the TIFF's tags say", l.Alpha).
-			Use("bands=1,2,…", "{} with all their numbers reads the channels as they are"))
 	}
 }
 
@@ -119,7 +113,7 @@ func (h *Header) DenyAlpha() {
 
 // Inks returns the conversion for the decoder of a CMYK image, or nil for the decoder's plain formula.
 func (h *Header) Inks(profile []byte, o Request) icc.Inks {
-	if !o.SRGB {
+	if !o.SRGB && (o.PlainInks || len(profile) == 0) {
 		return nil
 	}
 	inks := icc.NewInks(profile)

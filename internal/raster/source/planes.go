@@ -195,7 +195,6 @@ type Stated struct {
 	NamesAxes  bool // the file itself names the axes
 	HasOrigin  bool // the first series states an origin, even one of 0
 	Incomplete bool // the last time lacks some planes, and was left out
-	OnePage    bool // the file describes only the first plane, and the others follow it
 }
 
 // StatedBy calls the method Stated of the planes. It returns the zero value if they have no such method.

@@ -37,8 +37,11 @@ type Request struct {
 	Depth   string `json:"depth,omitempty"`   // samples.Keep, Eight, Sixteen or Float; "": see Policy
 	Nodata  string `json:"nodata,omitempty"`  // as samples.Options.Nodata
 	Project string `json:"project,omitempty"` // [AXIS:]METHOD of the projection that gets the samples
-	Strict  bool   `json:"strict,omitempty"`  // refuses damaged JPEGs that could be read in part
+	Strict  bool   `json:"strict,omitempty"`  // refuses even untidy JPEGs
+	Salvage bool   `json:"salvage,omitempty"` // reads what is left of a damaged one
 	SRGB    bool   `json:"srgb,omitempty"`    // converts the colours to sRGB
+	// ForScreens does that where it can. PlainInks converts CMYK by a formula, even if it has a profile.
+	ForScreens, PlainInks bool `json:"-"`
 	// Stored goes with a Depth that is kept. Samples of few bits are then not stretched, and none are inverted.
 	Stored bool `json:"stored,omitempty"`
 	// BandNames has a name for each of Bands that is 0. It is nil if all are numbers.
@@ -124,7 +127,7 @@ func (o Request) ForStep() samples.Options {
 // beforeProjection returns the policy for the planes that Project reduces.
 func (o Request) beforeProjection(p samples.Policy) samples.Policy {
 	method := o.Project[strings.Index(o.Project, ":")+1:]
-	if projection.Picks(method) && p.KeepsAll && p.Palette >= samples.KeepIndexes {
+	if projection.Picks(method) && p.Palette >= samples.KeepIndexes {
 		p.Palette = samples.KeepIndexes // a projection cannot tell which indexes are transparent
 	} else {
 		p.Palette = samples.Colours

@@ -43,14 +43,10 @@ func (h *Header) chooseSamples(o Request) (err error) {
 	if h.Stored.Colours == 4 && len(o.Bands) == 0 {
 		want.Inks = h.Inks(h.Meta.ICC, o)
 	}
-	if o.Policy.KeepsAll && h.Stored.Type == dtype.Uint16 { // all formats reduce it in the same way
-		h.Stored.NoRange, h.Stored.Manner = nil, samples.Netpbm
+	if !o.GreyOrRGB && h.Stored.Type == dtype.Uint16 { // in all formats, 65535 is white
+		h.Stored.NoRange = nil
 	}
 	want.Needs = func(picked []int) []int { return h.neededBands(picked, o) }
-	byDefault := want.Policy.Depth == samples.EightBits && o.Depth == ""
-	if byDefault && h.wouldCutLabels(o) {
-		want.Policy.Depth, h.Corrections = samples.KeepDepth, append(h.Corrections, "depth of labels")
-	}
 
 	layout := h.withClasses(o)
 	s, err := samples.New(layout, want)
@@ -75,12 +71,8 @@ func (h *Header) chooseSamples(o Request) (err error) {
 	}
 
 	h.describeStep(s, layout, o)
-	h.addColourNotices(s, o, byDefault)
+	h.addColourNotices(s, o)
 	h.setTag(s, o)
-	if h.Tag == metadata.Unheeded && o.Policy.FindsObjects() && o.Nodata == "" {
-		h.Notices.Add(notice.Of("the file's nodata value counts as an ordinary sample").
-			Keeps("nodata=file", "such samples out of the objects"))
-	}
 	return nil
 }
 
@@ -134,9 +126,8 @@ func (h *Header) neededBands(picked []int, o Request) []int {
 	return o.Needs.Among(h.AllNames)
 }
 
-// addColourNotices reports what became of the colours and bands. byDefault means that the samples
-// get 8 bits although no option asks for that.
-func (h *Header) addColourNotices(s *samples.Step, o Request, byDefault bool) {
+// addColourNotices reports what became of the colours and bands.
+func (h *Header) addColourNotices(s *samples.Step, o Request) {
 	if o.Heeds() && o.Nodata == "" && h.Meta.HasMissingColour() && !h.Stored.Masked {
 		h.Meta.Ignored.Add(notice.Of("GDAL's item NODATA_VALUES is ignored, so pixels of that colour count as valid").
 			Use("reader=gdal", "{} masks them"))
@@ -146,11 +137,7 @@ func (h *Header) addColourNotices(s *samples.Step, o Request, byDefault bool) {
 		h.Notices.Add(notice.Of("CMYK became RGB").Use("bands=1,2,3,4", "{} keeps the inks in a TIFF"))
 	}
 	expands := h.Stored.Palette != nil && !s.Indexes
-	if expands && byDefault && o.Nodata == "" && len(h.Meta.Geo) > 0 && o.Policy.Holds.Palette {
-		h.Notices.Add(notice.Of("the classes of the map's palette became colours").
-			Keeps("depth=keep", "them where pixels are only moved or picked"))
-	}
-	if expands && len(h.Meta.Geo) > 0 && o.Policy.KeepsAll && o.Policy.Holds.Lossy {
+	if expands && len(h.Meta.Geo) > 0 && o.Policy.Holds.Lossy {
 		h.Meta.Rest.Saw("the class numbers of the palette")
 	}
 }
@@ -159,7 +146,7 @@ func (h *Header) addColourNotices(s *samples.Step, o Request, byDefault bool) {
 func (h *Header) bandNotices(s *samples.Step, o Request) (notices notice.List) {
 	alpha := h.Stored.Alpha
 	omitsAlpha := len(o.Bands) > 0 && alpha > 0 && !slices.Contains(o.Bands, alpha)
-	if o.Policy.KeepsAll && omitsAlpha && o.Alpha == "" && o.Background == nil && o.Nodata != samples.Transparent {
+	if omitsAlpha && o.Alpha == "" && o.Background == nil && o.Nodata != samples.Transparent {
 		notices.Add(notice.Hint.Of("option bands leaves out alpha, so transparent parts count as valid").
 			Use("keep-alpha", "{} keeps it"))
 	}
@@ -188,7 +175,7 @@ func (h *Header) kind(s *samples.Step, o Request) metadata.Kind {
 		return metadata.Measurements
 	case !three || !channels || strings.Contains(strings.ToLower(fmt.Sprint(h.namesOf(s.Picked))), "green"):
 		return metadata.Colours
-	case o.Policy.Channels == samples.AsMeasurements:
+	case o.Policy.AreMeasurements:
 		return metadata.Measurements
 	}
 	return metadata.Channels
@@ -203,11 +190,6 @@ func (h *Header) namesOf(bands []int) []string {
 	return metadata.Names(picked)
 }
 
-// wouldCutLabels reports whether samples.EightBits would cut labels, although the result can hold their type.
-func (h *Header) wouldCutLabels(o Request) bool {
-	return h.Kind == metadata.Labels && h.Stored.Type == dtype.Uint16 && o.Scale == nil && !o.SRGB && o.Policy.Holds.Type(dtype.Uint16)
-}
-
 // withClasses returns the stored layout, changed so that grey of fewer than 8 bits keeps its values if it is a
 // map. Those are classes, while other such images are pages that must look right. If 0 is white, a palette says so.
 // With Request.Stored, all images keep their values.
@@ -220,7 +202,7 @@ func (h *Header) withClasses(o Request) samples.Layout {
 		}
 		return l
 	}
-	if o.Policy.Meaning == samples.Classes && l.Bits == 1 && l.Palette == nil && l.Manner == samples.Libtiff {
+	if o.Policy.Meaning == samples.Classes && l.Bits == 1 && l.Palette == nil && l.AsLibtiff {
 		// tifffile writes a mask with 1 for its objects and calls 0 white. On a scanned page, 1 is the ink.
 		h.Uninverted = l.Inverted
 		if l.Inverted && o.Policy.FindsObjects() {
@@ -230,7 +212,7 @@ func (h *Header) withClasses(o Request) samples.Layout {
 		l.Inverted, l.White = false, 255
 		return l
 	}
-	if o.Policy.FindsObjects() && l.Bits == 1 && l.Inverted && l.Manner == samples.Libtiff {
+	if o.Policy.FindsObjects() && l.Bits == 1 && l.Inverted && l.AsLibtiff {
 		h.Notices.Add(notice.Of("the pixels stored as 1 became 0, because this file calls them black").
 			Advise("if it is a mask from tifffile, put invert first"))
 	}
@@ -255,16 +237,9 @@ func (h *Header) withClasses(o Request) samples.Layout {
 
 // setTag says how the file names its missing samples.
 func (h *Header) setTag(s *samples.Step, o Request) {
-	switch {
-	case s.Tag == "" && (h.Stored.Nodatas == nil || s.Nodata == ""):
-		h.Tag = metadata.Untagged
-	case s.Unheeded:
-		h.Tag = metadata.Unheeded
-	default:
-		h.Tag = metadata.Tagged
-	}
+	h.Tagged = s.Tag != "" || (h.Stored.Nodatas != nil && s.Nodata != "")
 	if o.Policy.OneNodata && s.Nodata != "" { // what the file itself has no longer matters
-		h.Tag, h.Mask = metadata.Tagged, metadata.MaskUnused
+		h.Tagged, h.Mask = true, metadata.MaskUnused
 		h.Meta, h.OwnNodata = h.Meta.WithNoData(s.Nodata), nil
 	}
 }

@@ -20,7 +20,7 @@ import (
 
 // keeping is a policy that keeps the depth, alpha, missing samples and the indexes of a palette.
 var keeping = samples.Policy{
-	Depth: samples.KeepDepth, Alpha: samples.KeepAlpha, Missing: samples.HeedAll, Palette: samples.KeepIndexes, KeepsAll: true,
+	Depth: samples.KeepDepth, Alpha: samples.KeepAlpha, Missing: samples.HeedAll, Palette: samples.KeepIndexes,
 }
 
 var redAndBlue = metadata.Palette{{R: 0xffff, A: 0xffff}, {B: 0xffff, A: 0xffff}}
@@ -61,7 +61,7 @@ func nameBands(h *source.Header, names ...string) {
 
 // suggests reports whether a notice has an option as its remedy.
 func suggests(notices notice.List, option string) bool {
-	return slices.ContainsFunc(notices, func(n notice.Notice) bool { return n.Remedy.Option == option || n.Keeping.Option == option })
+	return slices.ContainsFunc(notices, func(n notice.Notice) bool { return n.Remedy.Option == option })
 }
 
 func TestBandNamesGiveTheNumbersOfTheFirstFile(t *testing.T) {
@@ -136,15 +136,15 @@ func TestAlphaBetweenBandsMovesToTheEndWithANotice(t *testing.T) {
 
 func TestAlphaIsAChannelOnlyAmongMeasurements(t *testing.T) {
 	measuring := keeping
-	measuring.Channels = samples.AsMeasurements
+	measuring.AreMeasurements = true
 
 	for _, c := range []struct {
-		request       source.Request
-		alpha, notice bool
+		request source.Request
+		alpha   bool
 	}{
-		{source.Request{Policy: keeping}, true, true},
-		{source.Request{Policy: measuring}, false, false},
-		{source.Request{Policy: keeping, Bands: []int{1, 2, 3, 4}}, false, false},
+		{source.Request{Policy: keeping}, true},
+		{source.Request{Policy: measuring}, false},
+		{source.Request{Policy: keeping, Bands: []int{1, 2, 3, 4}}, false},
 	} {
 		h := rowHeader(1, samples.Bytes(4, true))
 		h.TakeAsChannels(c.request)
@@ -152,10 +152,7 @@ func TestAlphaIsAChannelOnlyAmongMeasurements(t *testing.T) {
 		got := deliver(t, h, c.request, 1, 2, 3, 4)
 
 		if !bytes.Equal(got, []byte{1, 2, 3, 4}) || h.Alpha != c.alpha {
-			t.Errorf("bands %v, rule %d: got %v, and alpha is %v", c.request.Bands, c.request.Policy.Channels, got, h.Alpha)
-		}
-		if (len(h.Notices) > 0) != c.notice {
-			t.Errorf("bands %v, rule %d: got the notices %q", c.request.Bands, c.request.Policy.Channels, h.Notices.Lines())
+			t.Errorf("bands %v, %t: got %v, and alpha is %v", c.request.Bands, c.request.Policy.AreMeasurements, got, h.Alpha)
 		}
 	}
 }
@@ -207,7 +204,7 @@ func TestLabelsThatMayMergeBecomeClasses(t *testing.T) {
 		request source.Request
 		labels  bool
 	}{
-		"by default": {source.Request{}, true},
+		"by default": {source.Request{Policy: keeping}, true},
 		"kept":       {source.Request{Depth: samples.Keep}, true},
 		"8 bits":     {source.Request{Depth: samples.Eight}, false},
 		"scaled":     {source.Request{Depth: samples.Keep, Scale: &source.Scale{Max: 1000}}, false},
@@ -288,23 +285,6 @@ func TestInvertedMapKeepsItsClassesAndItsLook(t *testing.T) {
 	}
 }
 
-func TestUnheededNodataGetsANoticeWhenObjectsAreFound(t *testing.T) {
-	for _, c := range []struct {
-		meaning samples.Meaning
-		nodata  string
-		notice  bool
-	}{{samples.Objects, "", true}, {samples.Objects, samples.File, false}, {samples.Levels, "", false}} {
-		h := rowHeader(1, samples.Plain(1, 8))
-		h.SetNodata([]dtype.Nodata{"7"})
-
-		deliver(t, h, source.Request{Nodata: c.nodata, Policy: samples.Policy{Meaning: c.meaning}}, 7)
-
-		if suggests(h.Notices, "nodata=file") != c.notice {
-			t.Errorf("%+v: got the notices %q", c, h.Notices.Lines())
-		}
-	}
-}
-
 func TestMissingColourOfGDALIsNamedAsIgnored(t *testing.T) {
 	for nodata, want := range map[string]bool{"": true, "0": false} {
 		h := rowHeader(1, samples.Plain(3, 8))
@@ -329,8 +309,8 @@ func TestFilesOfAViewGetOneNodata(t *testing.T) {
 
 		deliver(t, h, request, 3, 7)
 
-		if h.Nodata == "" || h.Nodata == own || h.Tag != metadata.Tagged {
-			t.Errorf("own value %s: got the value %q and the tag %v", own, h.Nodata, h.Tag)
+		if h.Nodata == "" || h.Nodata == own || !h.Tagged {
+			t.Errorf("own value %s: got the value %q and a tag: %t", own, h.Nodata, h.Tagged)
 		}
 		if h.Meta.Sum() != (metadata.Metadata{}).WithNoData(h.Nodata).Sum() {
 			t.Errorf("own value %s: the metadata does not have the common value", own)
@@ -400,7 +380,7 @@ func TestLossyResultRecordsThatAMapLosesItsClasses(t *testing.T) {
 		h := rowHeader(1, stored)
 		h.Meta.Geo = gdalItems("")
 
-		got := deliver(t, h, source.Request{Policy: samples.Policy{KeepsAll: true, Holds: samples.Capacity{Lossy: lossy}}}, 1)
+		got := deliver(t, h, source.Request{Policy: samples.Policy{Holds: samples.Capacity{Lossy: lossy}}}, 1)
 
 		if !bytes.Equal(got, []byte{0, 0, 255}) || (len(h.Meta.Rest) > 0) != lossy {
 			t.Errorf("lossy %v: got the colour %v and the parts %v", lossy, got, h.Meta.Rest)

@@ -62,3 +62,14 @@ func (d Damage) Extent() jpeg.Damage { return jpeg.Damage((d + damageSources - 1
 
 // OfPartner returns the damage of a file as that of the partner with an index from 0.
 func (d Damage) OfPartner(index int) Damage { return max(0, d-Damage(index)-1) }
+
+// Tolerated returns the worst damage with which a JPEG or JPEG 2000 is read.
+func (o Request) Tolerated() jpeg.Damage {
+	switch {
+	case o.Strict:
+		return jpeg.Undamaged
+	case o.Salvage:
+		return jpeg.Incomplete
+	}
+	return jpeg.Untidy
+}

@@ -67,7 +67,7 @@ func (t Grid) PlaceOn(grid Grid, outsideOption string) (p Placing, notices notic
 	if size := [2]int{t.Width, t.Height}; !proportional(size, [2]int{grid.Width, grid.Height}) && !proportional(size, grid.Full) {
 		resize := fmt.Sprintf("resize:width=%d,height=%d,filter=nearest-exact", grid.Width, grid.Height)
 		return p, nil, fmt.Errorf("it has %d×%d pixels, which are not the proportions of the %d×%d pixels of %s; if both show the same, stretch it with: %s",
-			t.Width, t.Height, grid.Width, grid.Height, grid.Name, readable.Shell("halorun", "run", "--keep-all", t.Name, "aligned.tif", resize))
+			t.Width, t.Height, grid.Width, grid.Height, grid.Name, readable.Shell("halorun", "convert", t.Name, "aligned.tif", resize))
 	}
 	p = Placing{Width: grid.Width, Height: grid.Height, Image: metadata.Identity}
 	p.Grid = metadata.Placement{float64(t.Width) / float64(grid.Width), 0, 0, 0, float64(t.Height) / float64(grid.Height), 0}

@@ -71,7 +71,7 @@ func (b *ChannelBands) header(plane int, o source.Request) (*source.Header, erro
 // forChannel returns the request that reads a channel with its stored samples.
 func (b *ChannelBands) forChannel(o source.Request) source.Request {
 	whole := source.Request{
-		MaxPixels: o.MaxPixels, Limits: o.Limits, Copy: o.Copy, Bare: o.Bare, Axes: o.Axes, Strict: o.Strict, Depth: samples.Keep, Stored: o.Stored,
+		MaxPixels: o.MaxPixels, Limits: o.Limits, Copy: o.Copy, Bare: o.Bare, Axes: o.Axes, Strict: o.Strict, Salvage: o.Salvage, Depth: samples.Keep, Stored: o.Stored,
 		Policy: samples.Policy{Alpha: samples.KeepAlpha, Missing: samples.HeedAll}, Nodata: o.GivenNodata(),
 		MaskAsNodata: true, NoPalette: true, // the palette of a channel is only for the screen
 	}
@@ -149,15 +149,12 @@ func (b *ChannelBands) Open(plane int, o source.Request) (source.Source, error) 
 	if masked && h.Nodata != "" {
 		h.Mask = metadata.MaskIsNodata
 	}
-	if b.Banded && !o.Policy.KeepsAll {
-		h.Corrections = append(h.Corrections, "channels as bands")
-	}
 	return v, nil
 }
 
 func errNotBands(plane, other int) error {
 	return notice.Errorf("pages %d and %d cannot be bands of one image, since they differ in size, type or nodata; "+
-		"choose one with option page=N, without option keep-all", min(plane, other)+1, max(plane, other)+1)
+		"choose one with option bands=N", min(plane, other)+1, max(plane, other)+1)
 }
 
 // layoutOfChannels returns the layout of so many bands, from the header of the first channel.

@@ -241,7 +241,7 @@ func TestChannelsAsBands(t *testing.T) {
 	} {
 		w := watch(along("c", row(1).missing("5"), row(2).missing("5"), c.last))
 		bands := ChannelsAsBands(w, nil, nil)
-		if _, err := bands.Open(0, asStored); !testfacts.States(err, "1 and 3", "page=N") || w.open.Load() != 0 {
+		if _, err := bands.Open(0, asStored); !testfacts.States(err, "1 and 3", "bands=N") || w.open.Load() != 0 {
 			t.Errorf("another %s: %v; %d sources stay open", name, err, w.open.Load())
 		}
 		if got := bands.Differs(asStored); got != c.differs {

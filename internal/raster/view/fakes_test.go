@@ -16,7 +16,7 @@ import (
 
 // asStored is the request of a job that keeps all.
 var asStored = source.Request{Policy: samples.Policy{
-	Depth: samples.KeepDepth, Alpha: samples.KeepAlpha, Missing: samples.HeedAll, Palette: samples.KeepIndexes, KeepsAll: true,
+	Depth: samples.KeepDepth, Alpha: samples.KeepAlpha, Missing: samples.HeedAll, Palette: samples.KeepIndexes,
 }}
 
 // page is a plane in memory. By default it has one row and one band of uint8.

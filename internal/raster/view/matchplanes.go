@@ -32,7 +32,7 @@ func (m *Match) Planes(input, partner *source.Arrangement) ([][]int, error) {
 		return planes, nil
 	}
 	mismatch := notice.Errorf("it has %s, but INPUT has %s"+
-		"; along each axis a partner needs one plane, or as many as INPUT; cut it out with 'halorun run' and option page", partner.CountText(), input.CountText())
+		"; along each axis a partner needs one plane, or as many as INPUT; cut it out with 'halorun convert' and option page", partner.CountText(), input.CountText())
 	if input.Series == nil || len(partner.Series) != 1 && len(partner.Series) != len(input.Series) {
 		return nil, mismatch
 	}

@@ -3,6 +3,7 @@ package view
 import (
 	"fmt"
 	"math"
+	"slices"
 	"testing"
 
 	"halorun/internal/metadata"
@@ -51,6 +52,49 @@ func TestWhatBecomesSRGB(t *testing.T) {
 	from.Describe().Meta.ICC = []byte("damaged")
 	if _, err := SRGB(from); err == nil {
 		t.Error("a damaged profile was ignored")
+	}
+}
+
+func TestOnlyPlainColoursAreConvertedForScreens(t *testing.T) {
+	rgb := page{values: []float64{128, 0, 255}, bands: 3}
+	for name, c := range map[string]struct {
+		from      page
+		converted bool
+	}{
+		"RGB":             {rgb, true},
+		"grey":            {row(128), false},
+		"16 bits":         {rgb.of(dtype.Uint16), false},
+		"nodata":          {rgb.missing("5"), false},
+		"converted":       {rgb.with(func(h *source.Header) { h.SRGB = true }), false},
+		"labels":          {rgb.with(asLabels), false},
+		"damaged profile": {rgb.with(func(h *source.Header) { h.Meta.ICC = []byte("damaged") }), false},
+	} {
+		from := must(c.from.open(asStored))
+		from.Describe().Meta.Colours = linearLight
+
+		s := ForScreens(from)
+
+		if (s != from) != c.converted {
+			t.Errorf("%s: converted is %v", name, s != from)
+		}
+		if !c.converted {
+			continue
+		}
+		if got := summary(s, nil); got != "[188 0 255]" {
+			t.Errorf("%s: got %s", name, got)
+		}
+		if h := s.Describe(); !h.SRGB || !slices.Contains(h.Corrections, "colours for screens") {
+			t.Errorf("%s: sRGB is %v, with the corrections %q", name, h.SRGB, h.Corrections)
+		}
+	}
+
+	from := must(rgb.open(asStored))
+	if ForScreens(from) != from {
+		t.Error("colours without a profile were converted")
+	}
+	from.Describe().Meta.Colours, from.Describe().Narrowed = linearLight, true
+	if ForScreens(from) != from {
+		t.Error("three of more bands were converted")
 	}
 }
 

@@ -2,8 +2,10 @@ package view
 
 import (
 	"errors"
+	"slices"
 
 	"halorun/internal/codec/icc"
+	"halorun/internal/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/raster/source"
@@ -35,6 +37,20 @@ func SRGB(from source.Source) (source.Source, error) {
 	v := &inSRGB{source.ViewOf(from), c}
 	v.Header.SRGB = true
 	return v, nil
+}
+
+// ForScreens is SRGB for a result that cannot hold a profile. It leaves all but plain colours of 8 bits as they are.
+func ForScreens(from source.Source) source.Source {
+	in := from.Describe()
+	if in.Type != dtype.Uint8 || in.Colours() != 3 || in.Kind != metadata.Colours || in.Narrowed {
+		return from
+	}
+	v, _ := SRGB(from) // after an error, a notice says that the profile is dropped
+	if _, converts := v.(*inSRGB); !converts {
+		return from
+	}
+	v.Describe().Corrections = append(slices.Clip(in.Corrections), "colours for screens")
+	return v
 }
 
 type inSRGB struct {

@@ -22,7 +22,7 @@ import (
 
 // placeRows checks the rows that the code has returned for a block, and adds the block's position to their own.
 // It leaves out the rows in the padding, and with in-halo=drop those in the halo.
-func (c Caller) placeRows(columns *table.Same, code kernels.UserCode, b worker.Block, lines []byte, w *kernels.Watcher) ([]byte, error) {
+func (c Caller) placeRows(columns *table.Same, code kernels.UserCode, b worker.Block, lines []byte) ([]byte, error) {
 	const slack = 1.0 / 2048 // of a pixel: two blocks may round a centroid on their seam differently
 	at := b.Corner()
 	header, rows := cutHeader(lines)
@@ -67,8 +67,6 @@ func (c Caller) placeRows(columns *table.Same, code kernels.UserCode, b worker.B
 		placed = append(placed, row...)
 		if inPadding || inHalo && code.InHalo == "drop" {
 			placed = placed[:start]
-		} else if inHalo && code.InHalo == "auto" {
-			w.Note(code.Op + " returned rows whose position lies in the halo, so they may count twice; add in-halo=drop to leave them out")
 		}
 	}
 	return placed, nil

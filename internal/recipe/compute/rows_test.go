@@ -26,7 +26,7 @@ func TestRowOnTheFirstPixel(t *testing.T) {
 	for x, want := range map[int]string{0: "-0.25,3\n", 16: ""} {
 		b := worker.Block{Core: [3]int{16, 16}}
 		b.X = x
-		got, err := Caller{}.placeRows(new(table.Same), code, b, []byte(header+"-0.25,3\n-2,3\n"), nil)
+		got, err := Caller{}.placeRows(new(table.Same), code, b, []byte(header+"-0.25,3\n-2,3\n"))
 		if err != nil || string(got) != header+want {
 			t.Errorf("block at %d: %q, %v", x, got, err)
 		}
@@ -34,10 +34,10 @@ func TestRowOnTheFirstPixel(t *testing.T) {
 }
 
 // placed returns the rows that placeRows keeps of a block at 32, 48 whose core has the given width.
-func placed(code kernels.UserCode, core int, rows string, w *kernels.Watcher) (string, error) {
+func placed(code kernels.UserCode, core int, rows string) (string, error) {
 	header := headerWith(code, "n")
 	b := worker.Block{Core: [3]int{core, 16}, Info: worker.Info{X: 32, Y: 48}}
-	got, err := Caller{}.placeRows(new(table.Same), code, b, append(header, rows...), w)
+	got, err := Caller{}.placeRows(new(table.Same), code, b, append(header, rows...))
 	return strings.TrimPrefix(string(got), string(header)), err
 }
 
@@ -47,29 +47,23 @@ func TestPlacesOfRows(t *testing.T) {
 		code       kernels.UserCode
 		core       int
 		rows, want string
-		notices    int
 	}{
 		{name: "core", core: 16, rows: "1,2,7\n0.5,15.25,8\n", want: "33,50,7\n32.5,63.25,8\n"},
 		{name: "empty cell", core: 16, rows: ",2,7\n", want: ",50,7\n"},
 		{name: "dropped", code: kernels.UserCode{Halo: 4, InHalo: "drop"}, core: 16, rows: "-1,2,7\n15,2,8\n16,2,9\n", want: "47,50,8\n"},
 		{name: "kept", code: kernels.UserCode{Halo: 4, InHalo: "keep"}, core: 16, rows: "-1,2,7\n", want: "31,50,7\n"},
-		{name: "noticed", code: kernels.UserCode{Halo: 4, InHalo: "auto"}, core: 16, rows: "-1,2,7\n", want: "31,50,7\n", notices: 1},
 		{name: "padding", code: kernels.UserCode{Pad: 16}, core: 10, rows: "9,2,7\n10,2,8\n", want: "41,50,7\n"},
 	} {
-		w := new(kernels.Watcher)
-		got, err := placed(c.code, c.core, c.rows, w)
+		got, err := placed(c.code, c.core, c.rows)
 		if err != nil || got != c.want {
 			t.Errorf("%s: %q, %v", c.name, got, err)
-		}
-		if notices := w.Findings().Notices(); len(notices) != c.notices {
-			t.Errorf("%s: notices %q", c.name, notices)
 		}
 	}
 }
 
 func TestDamagedRows(t *testing.T) {
 	for _, rows := range []string{"1", "1,2", "1\n", "one,2,7\n"} {
-		if _, err := placed(kernels.UserCode{}, 16, rows, nil); !errors.Is(err, table.ErrDamaged) {
+		if _, err := placed(kernels.UserCode{}, 16, rows); !errors.Is(err, table.ErrDamaged) {
 			t.Errorf("%q: %v", rows, err)
 		}
 	}

@@ -18,7 +18,7 @@ import (
 
 // stack is the Layout of planes that are computed one by one. A task is a run of rows of one plane. A plane that needs a
 // decision or user code is one task, which one thread resolves without messages. If such planes are large, and too few
-// are left to keep all threads busy, each is a Part that ranks share like any image.
+// are left to keep the threads busy, each is a Part that ranks share like any image.
 //
 // Planes that share chunks make up a layer, and are computed in turns: the same range of rows in
 // each of them. A slab is the planes that share chunks of OUTPUT.

@@ -22,6 +22,9 @@ func Trim(ctx context.Context, r recipe.Request, in *raster.Reader, polygons *ra
 		first := r.Beginning(r.Ops[:i], in)
 		first.Crops = crops
 		find := cropsOf
+		if in.Info().Stack != nil && raster.Named(r.Format).Writes.Animate != nil { // all frames must keep one size
+			find = cropsOfVolumes
+		}
 		if kernels.AlongZ([]string{op}) {
 			if in.Info().Stack == nil { // Describe refuses the chain
 				break

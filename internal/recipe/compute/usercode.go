@@ -81,7 +81,7 @@ func (c Caller) NewGrid(life context.Context, part Part, stage int, w *kernels.W
 		}
 		if code.Returns == kernels.ReturnsRows {
 			for i := 0; i < len(blocks) && err == nil; i++ {
-				returned[i].Rows, err = c.placeRows(columns, code, blocks[i], returned[i].Rows, w)
+				returned[i].Rows, err = c.placeRows(columns, code, blocks[i], returned[i].Rows)
 			}
 			return returned, err
 		}

@@ -67,7 +67,7 @@ func TestPartners(t *testing.T) {
 			Type: types[rng.IntN(len(types))], Bands: 1 + rng.IntN(2), Block: 1 + rng.IntN(width), Halo: rng.IntN(3),
 			Missing: []string{"", "", "function"}[rng.IntN(3)], Without: []string{"", "p1 p2"}[rng.IntN(2)], Nodata: []dtype.Nodata{"", "", "200"}[rng.IntN(3)],
 		}
-		op := kernels.Holes{Keep: true, AlphaIsMask: true, AddsAlpha: rng.IntN(2) == 0}.NewGrid(code, shape, all[0].Pixel, all[1:])
+		op := kernels.Holes{AlphaIsMask: true, AddsAlpha: rng.IntN(2) == 0}.NewGrid(code, shape, all[0].Pixel, all[1:])
 		if op.PassesPartners = rng.IntN(2) == 0; op.PassesPartners {
 			op.Out.Channels += op.With.Bytes()
 		}

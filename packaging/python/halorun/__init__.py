@@ -65,19 +65,13 @@ def convert(input: Input, output: Name | None, *operations: str | Blocks, **flag
     """Applies operations to a file, a URL, a folder, a list of paths or an array.
 
     Returns the report, or an array if output is None.
-    It keeps all that output can hold. resume is on, so the same call continues a job that was interrupted.
+    It keeps what output can hold. resume is on, so the same call continues a job that was interrupted.
     with_={name: file or array} names further inputs.
     """
     return _job("convert", [input], output, operations, _flags.checked(flags))
 
 
-@overload
-def run(input: Input, output: None, *operations: str | Blocks, **flags: Any) -> NDArray[Any]: ...
-@overload
-def run(input: Input, output: Name, *operations: str | Blocks, **flags: Any) -> dict[str, Any]: ...
-def run(input: Input, output: Name | None, *operations: str | Blocks, **flags: Any) -> Any:
-    """Is like convert(), but with OpenCV's defaults. keep_all is on."""
-    return _job("run", [input], output, operations, {"keep-all": True, **_flags.checked(flags)})
+run = convert
 
 
 def measure(
@@ -110,7 +104,7 @@ def read(
         least = 0 if len(key) == 1 else 1  # crop would count smaller ones from the far edge
         if not isinstance(value, numbers.Integral) or int(value) < least:
             raise UsageError(f"{key}={value!r}: use a whole number of at least {least}")
-    options = {"keep-all": True, "checkpoint": "off", "no-history": True, "format": "npy"}
+    options = {"checkpoint": "off", "no-history": True, "format": "npy"}
     options.update(_flags.checked({"input_level": flags.pop("level", None), **flags}))
     if not options.keys() & {"scale", "depth", "unscale", "project", "stack"}:
         options.setdefault("nodata", "none")
@@ -120,7 +114,7 @@ def read(
         given = {key: value for key, value in window.items() if value}
         crop = [_flags.operation("crop", given)] if given else []
         name = _files.Names(input).save(Path(folder), options) if _files.is_list(input) else _flags.path(input)
-        _execute(Call(options), "run", options, [name, result, *crop])
+        _execute(Call(options), "convert", options, [name, result, *crop])
         return _load(result)
 
 

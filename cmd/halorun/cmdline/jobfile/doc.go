@@ -1,5 +1,5 @@
 // Package jobfile reads and writes job files. A job file is YAML or JSON. It has INPUT, OUTPUT, the
-// operations, and the flags of halorun run without their dashes:
+// operations, and the flags of halorun convert without their dashes:
 //
 //	input: in.tif
 //	output: out.tif

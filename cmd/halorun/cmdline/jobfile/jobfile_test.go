@@ -118,7 +118,7 @@ func TestWays(t *testing.T) {
 			t.Errorf("%q: %v", text, err)
 			continue
 		}
-		if got := strings.Replace(written(t, f), "0x3", "3", 1); got != "# halorun run --job THIS_FILE\n"+want {
+		if got := strings.Replace(written(t, f), "0x3", "3", 1); got != "# halorun convert --job THIS_FILE\n"+want {
 			t.Errorf("%q: %s", text, got)
 		}
 	}

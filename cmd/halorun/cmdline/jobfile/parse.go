@@ -45,7 +45,7 @@ func (f *File) Command() string {
 	if f.Labels != "" {
 		return "measure"
 	}
-	return "run"
+	return "convert"
 }
 
 // CheckOps returns an error with the line of the first wrong operation.

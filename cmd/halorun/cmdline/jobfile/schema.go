@@ -127,7 +127,7 @@ func (s *schema) oneOrMore() {
 // map.
 func marshal(properties []property) ([]byte, error) {
 	var b bytes.Buffer
-	b.WriteString(`{"$schema":"https://json-schema.org/draft/2020-12/schema","title":"A job of halorun run","type":"object","additionalProperties":false,"properties":{`)
+	b.WriteString(`{"$schema":"https://json-schema.org/draft/2020-12/schema","title":"A job of halorun convert","type":"object","additionalProperties":false,"properties":{`)
 	for i, p := range properties {
 		if i > 0 {
 			b.WriteByte(',')

@@ -1,7 +1,6 @@
 // Checks all images of a batch before it starts, and offers remedies for those that would fail.
 import { axesLeft, depthOf, learn, pageAt, placeOf } from "./contents.js";
 import { stretchIfDark } from "./darkness.js";
-import { defaultFlags } from "./defaults.js";
 import { byId, element, fill } from "./dom.js";
 import { readingFlags } from "./order.js";
 import { changed, refusalOf } from "./refusal.js";
@@ -43,7 +42,7 @@ const remedies = [
   ["Use the first band", /parameter bands/, firstBands(1)],
   ["Maximum along z", /parameter page/, maximumAlongZ],
   ["Use the first plane", /parameter page/, ({ reading: { page = "1" } }) => [["page", page.split("-")[0]]]],
-  ["Save as TIFF", /./, () => [["format", "tif"], ["quality", defaultFlags.quality]]],
+  ["Save as TIFF", /./, () => [["format", "tif"], ["quality", "auto"]]],
 ];
 
 /** @type {Offer[]} */

@@ -1,7 +1,6 @@
 // The commands that do the same as the page.
 import { element } from "./dom.js";
 import { notice } from "./notices.js";
-import { neededInCommand } from "./operations.js";
 import { flagsFor, operationsText, output, parameters } from "./order.js";
 import { steps } from "./steps.js";
 import { storage } from "./tiff.js";
@@ -9,11 +8,21 @@ import { storage } from "./tiff.js";
 // quoted returns text as a shell reads it.
 const quoted = (text) => (/^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
 
+let isPNG = false; // the server gives the result as PNG, as it does a mask of a JPEG
+let showAgain = () => {};
+
+// suitCommands gives the commands the format of the previewed result.
+export function suitCommands(format) {
+  if (isPNG === (format === "png")) return;
+  isPNG = !isPNG;
+  showAgain();
+}
+
 // commands returns the command line and the curl call for a picture.
 function commands(picture, tokens) {
   const { name, contents } = picture;
   const own = contents?.format === "tiff" && !/\.tiff?$/i.test(name) ? "tif" : name.match(/\.(\w+)$/)?.[1]; // as for a slide
-  const format = output.format || (storage(picture).format === "ome-tiff" ? "ome.tif" : own ?? "png");
+  const format = output.format || (isPNG && "png") || (storage(picture).format === "ome-tiff" ? "ome.tif" : own ?? "png");
   return {
     "Command line": commandLine({ ...picture, name: name.startsWith("-") ? `./${name}` : name }, format),
     "From a program, over HTTP": curl(picture, format, tokens),
@@ -23,7 +32,7 @@ function commands(picture, tokens) {
 function commandLine(picture, format) {
   const flags = Object.entries(flagsFor(picture)).filter(([key, value]) => !(key === "format" && value === format))
     .map(([key, value]) => (value === "true" ? `--${key}` : `--${key}=${quoted(value)}`));
-  const ops = operationsText((file) => `@${file}`, neededInCommand).map(quoted);
+  const ops = operationsText((file) => `@${file}`).map(quoted);
   return ["halorun convert", ...flags, quoted(picture.name), `result.${format}`, ...ops].join(" ");
 }
 
@@ -43,6 +52,7 @@ function curl(picture, format, tokens) {
 }
 
 export function showCommands(parent, picture, tokens) {
+  showAgain = () => showCommands(parent, picture, tokens);
   parent.replaceChildren(...Object.entries(commands(picture, tokens)).flatMap(([title, text]) => [
     element("h3", {}, title),
     element("pre", { tabindex: 0 }, element("code", {}, text)),

@@ -1,6 +1,5 @@
 // What an image has to choose from: its series, planes and bands.
 import { getJSONPatiently } from "./api.js";
-import { withDefaults } from "./defaults.js";
 
 /**
  * Contents are the answer of v1/uploads/ID/contents.
@@ -18,7 +17,7 @@ import { withDefaults } from "./defaults.js";
  * @param {Upload} image
  */
 export function learn(image) {
-  const query = String(new URLSearchParams(withDefaults(image.reading).filter(([key]) => ["series", "project", "page", "channels"].includes(key))));
+  const query = String(new URLSearchParams(Object.entries(image.reading).filter(([key]) => ["series", "project", "page", "channels"].includes(key))));
   if (image.learning?.query === query) return image.learning.done;
   const done = getJSONPatiently(`v1/uploads/${image.id}/contents?${query}`).then((contents) => {
     if (image.learning?.done === done) image.contents = contents;

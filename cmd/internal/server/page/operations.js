@@ -1,6 +1,5 @@
 // The operations that the server knows, and the text of a call such as "blur:size=5".
 import { getJSON } from "./api.js";
-import { defaultParams } from "./defaults.js";
 
 export let operations = [];
 
@@ -11,14 +10,14 @@ export async function loadOperations() {
 export const operation = (name) => operations.find((d) => d.name === name);
 
 /**
- * A step is an operation with its arguments as text, by name. Missing ones have the defaults of the HTTP API, so that saved
- * steps keep their meaning. Its files are the names of the files from which arguments were read.
+ * A step is an operation with its arguments as text, by name. Missing ones have their defaults.
+ * Its files are the names of the files from which arguments were read.
  * @typedef {{name: string, args: Record<string, string>, files?: Record<string, string>}} Step
  * @typedef {import("./suit.js").Parameter} Parameter
  */
 
-// newStep returns the step that the example of an operation shows, with the defaults of convert. Its files do not
-// exist, and its negative lengths would be hard to understand.
+// newStep returns the step that the example of an operation shows. Its files do not
+// exist, its negative lengths would be hard to understand, and its filter does not suit every image.
 export function newStep(name) {
   if (name === "crop") return { name, args: {} }; // its rectangle starts as the whole image
   const text = operation(name).example ?? name;
@@ -26,12 +25,9 @@ export function newStep(name) {
   for (const part of text.slice(text.indexOf(":") + 1).split(/,(?=[a-z-]+=)/)) {
     const [key, value] = part.split(/=(.*)/);
     const p = parameter(name, key);
-    if (p && value && !value.startsWith("@") && !(Number(value) < p.usual?.min)) args[key] = value;
+    if (p && value && key !== "filter" && !value.startsWith("@") && !(Number(value) < p.usual?.min)) args[key] = value;
   }
-  for (const { Op, Name, Value, Beside } of defaultParams) {
-    if (Op === name && !Beside) args[Name] = Value;
-  }
-  return { name, args };
+  return { name, args: name === "brightness-contrast" ? { alpha: "1", beta: "0" } : args };
 }
 
 export const canvas = { label: "Put on a canvas", doc: "fits the image into a box of one colour", args: { canvas: "1000x1000", value: "white" } };
@@ -54,18 +50,17 @@ export const parameter = (name, key) => operation(name).params.find((p) => p.nam
 export const samples = { deep: false };
 
 /**
- * ruleFor returns the default of convert for a parameter, if it differs from that of the HTTP API.
- * @type {(step: Step, p: Parameter) => typeof defaultParams[number] | undefined}
+ * defaultOf returns the value of a parameter that is left out. The size of a blur follows its sigma.
+ * @type {(step: Step, p: Parameter) => string}
  */
-const ruleFor = ({ name, args }, p) => defaultParams.find((d) => d.Op === name && d.Name === p.name && (!d.Beside || Number(args[d.Beside])));
+const defaultOf = ({ args }, p) => p.name === "size" && Number(args.sigma) ? "0" : String(p.default);
 
 /**
  * argument returns the value of a parameter. It may follow another one until the user sets it.
  * @type {(step: Step, p: Parameter) => string}
  */
 export function argument(step, p) {
-  const rule = ruleFor(step, p);
-  return step.args[p.name] ?? (rule?.Beside ? rule.Value : String(p.default));
+  return step.args[p.name] ?? defaultOf(step, p);
 }
 
 // A step takes its size in only one of these ways. The same holds for its place.
@@ -84,17 +79,17 @@ export function setArgument({ args }, name, value) {
   args[name] = value;
 }
 
-/** @type {(step: Step, p: Parameter) => boolean} */
-const neededInRequest = (step, p) => Boolean(ruleFor(step, p)) || argument(step, p) !== String(p.default);
-
-/** @type {(step: Step, p: Parameter) => boolean} */
-export const neededInCommand = (step, p) => argument(step, p) !== (ruleFor(step, p)?.Value ?? String(p.default));
+/**
+ * needed reports whether a call must state a parameter. The numbers of brightness-contrast have their defaults only together.
+ * @type {(step: Step, p: Parameter) => boolean}
+ */
+const needed = (step, p) => argument(step, p) !== defaultOf(step, p) || (step.name === "brightness-contrast" && p.name !== "negative");
 
 /**
  * textOf returns a step as text. The content of files is replaced by what contentOf returns for their names.
- * @type {(step: Step, contentOf?: (file: string) => string, needed?: typeof neededInRequest) => string}
+ * @type {(step: Step, contentOf?: (file: string) => string) => string}
  */
-export function textOf(step, contentOf, needed = neededInRequest) {
+export function textOf(step, contentOf) {
   const args = operation(step.name).params
     .filter((p) => needed(step, p))
     .map((p) => `${p.name}=${contentOf && step.files?.[p.name] ? contentOf(step.files[p.name]) : argument(step, p)}`);

@@ -1,5 +1,4 @@
 // What the user orders: the steps, and the format, quality and size of the results.
-import { defaultFlags, withDefaults } from "./defaults.js";
 import { byId, element, fill, newId } from "./dom.js";
 import { steps } from "./steps.js";
 import { textOf } from "./operations.js";
@@ -19,8 +18,8 @@ export const output = { format: "", quality: "", side: "", alpha: true, srgb: fa
 const restingQuality = 85; // where the slider stands while no quality is chosen
 
 // operationsText returns the operations of the order as text, as textOf does. The size comes last.
-export function operationsText(contentOf, needed) {
-  const all = steps.map((step) => textOf(step, contentOf, needed));
+export function operationsText(contentOf) {
+  const all = steps.map((step) => textOf(step, contentOf));
   if (output.side) all.push(`thumbnail:fit=${output.side}x${output.side}`);
   return all;
 }
@@ -49,7 +48,7 @@ export function flagsFor(image) {
 }
 
 // parameters returns the whole order for a picture.
-export const parameters = (picture, contentOf) => [...operationsText(contentOf).map((op) => ["op", op]), ...withDefaults(flagsFor(picture))];
+export const parameters = (picture, contentOf) => [...operationsText(contentOf).map((op) => ["op", op]), ...Object.entries(flagsFor(picture))];
 
 function control(label, make) {
   const id = newId("output");
@@ -90,7 +89,7 @@ export function showOutput(changed) {
   const quality = control(labels.quality, (id) => [element("input", {
     id, type: "range", min: 1, max: 100, title: `Quality of ${lossy}`, oninput: (e) => set("quality", e.target.value),
   }), element("input", {
-    type: "number", min: 1, max: 100, placeholder: defaultFlags.quality, "aria-label": `${labels.quality}, exactly`,
+    type: "number", min: 1, max: 100, placeholder: "auto", "aria-label": `${labels.quality}, exactly`,
     oninput: (e) => { if (e.target.validity.valid) set("quality", e.target.value); },
   })]);
   quality.suits = () => chosen().quality;

@@ -27,7 +27,6 @@ import (
 	"path"
 	"time"
 
-	"halorun/cmd/internal/convert"
 	"halorun/internal/raster"
 	_ "halorun/internal/raster/formats"
 )
@@ -44,20 +43,14 @@ var types = map[string]string{
 	".html": "text/html; charset=utf-8", ".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=utf-8", ".svg": "image/svg+xml",
 }
 
-// tables has the data that the program puts into modules.
-var tables = map[string]func() any{
-	"formats.js":  formats,
-	"defaults.js": func() any { return []any{convert.Flags, convert.Params} },
-}
-
 // Serve answers with the named file. It reports whether the file exists.
 func Serve(w http.ResponseWriter, r *http.Request, name string) bool {
 	b, err := files.ReadFile(name)
 	if err != nil {
 		return false
 	}
-	if table := tables[name]; table != nil {
-		text, _ := json.Marshal(table()) // cannot fail for these types
+	if name == "formats.js" {
+		text, _ := json.Marshal(formats()) // cannot fail for these types
 		b = bytes.Replace(b, []byte("[/* the server puts its table here */]"), text, 1)
 	}
 	sum := sha256.Sum256(b)

@@ -63,7 +63,7 @@ export class Pane {
       width, height, area: this.area, source: numbers("Halorun-Source"), covered: numbers("Halorun-Covered"),
       exact: answer.headers.get("Halorun-Preview") === "exact",
       deep: answer.headers.get("Halorun-Samples") !== "uint8", stretch: answer.headers.get("Halorun-Stretch")?.split(","),
-      labels: answer.headers.has("Halorun-Labels"),
+      labels: answer.headers.has("Halorun-Labels"), format: answer.headers.get("Halorun-Format"),
       outdated: (this.next ?? path) !== path, bytes: numbers("Halorun-Expected-Bytes")[0],
       notices: JSON.parse(answer.headers.get("Halorun-Notices")), position: answer.headers.get("Halorun-Position") === "true",
       georeferenced: answer.headers.has("Halorun-Georeferenced"),

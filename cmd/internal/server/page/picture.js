@@ -1,6 +1,5 @@
 // One of the user's pictures: its upload, and its line in the list.
 import { request } from "./api.js";
-import { withDefaults } from "./defaults.js";
 import { element } from "./dom.js";
 import { pathOf } from "./intake.js";
 import { send } from "./upload.js";
@@ -25,7 +24,7 @@ export class Picture {
   get selected() { return this.box.checked; }
   set selected(on) { this.box.checked = on; }
   get extension() { return this.name.match(/\.\w+$/)?.[0].toLowerCase() ?? "such"; }
-  get readingQuery() { return String(new URLSearchParams(withDefaults(this.reading))); }
+  get readingQuery() { return String(new URLSearchParams(this.reading)); }
 
   // setReading tries the picture with other such parameters.
   setReading(reading) {

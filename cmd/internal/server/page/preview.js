@@ -1,6 +1,6 @@
 // The preview: the picture before and after the steps.
 import { Channels, dark } from "./channels.js";
-import { withDefaults } from "./defaults.js";
+import { suitCommands } from "./commands.js";
 import { byId, element, fill, later } from "./dom.js";
 import { samples } from "./operations.js";
 import { operationsText, parameters, readingFlags, removePosition } from "./order.js";
@@ -83,7 +83,7 @@ function visiblePart(query) {
 
 // inputOrder returns the parameters for the image without steps. TIFF holds everything, and without compression its size
 // needs no estimate.
-export const inputOrder = () => withDefaults({ format: "tif", compression: "none", ...readingFlags(picture) });
+export const inputOrder = () => Object.entries({ format: "tif", compression: "none", ...readingFlags(picture) });
 
 const shown = () => (chosen ? channels.text() || dark : "usual");
 
@@ -147,8 +147,9 @@ function accuracy({ exact, outdated, stretch, labels }) {
 }
 
 // describe shows what the server knows about the whole result.
-/** @param {{width?: number, height?: number, bytes?: number, notices?: string[], position?: any, georeferenced?: boolean}} result */
-function describe({ width, height, bytes, notices, position, georeferenced }) {
+/** @param {{width?: number, height?: number, bytes?: number, notices?: string[], position?: any, georeferenced?: boolean, format?: string}} result */
+function describe({ width, height, bytes, notices, position, georeferenced, format }) {
+  suitCommands(format);
   byId("expected").textContent = [width && `${width} × ${height} pixels`, bytes && `about ${sizeText(bytes)}`].filter(Boolean).join(",\n");
   fill(notes,
     georeferenced && element("li", {}, "The result keeps its position on the map."),

@@ -1,6 +1,5 @@
 // The dialog with the pictures of the server's index that are like the shown one.
 import { request } from "./api.js";
-import { withDefaults } from "./defaults.js";
 import { byId, element, fill } from "./dom.js";
 import { count, reason } from "./words.js";
 
@@ -15,7 +14,7 @@ export function offerSimilar(picture) {
   button.hidden = false;
   button.disabled = !picture;
   button.onclick = () => {
-    byId("similar-query").src = `v1/uploads/${picture.id}/thumbnail?${new URLSearchParams(withDefaults({}))}`;
+    byId("similar-query").src = `v1/uploads/${picture.id}/thumbnail`;
     byId("similar-query").hidden = Boolean(picture.error);
     byId("similar-title").textContent = `Similar to ${picture.name}`;
     dialog.showModal();

@@ -290,8 +290,9 @@ func TestWhatIsShownWithoutAChoice(t *testing.T) {
 
 func TestExpectedSizeOfAResultInBlocks(t *testing.T) {
 	p, rows := testImage(t, kernels.Shape{Width: 330, Height: 200, Channels: 1})
-	for _, compression := range []string{"", "none"} {
-		o := raster.Output{Format: "cog", Compression: compression, Tiling: raster.Tiling{Block: 64, Pyramid: true}}
+	for _, compression := range []string{"deflate", "none"} {
+		o := raster.Output{Format: "cog", Tiling: raster.Tiling{Block: 64, Pyramid: true}}
+		must(t, o.SetCompression(compression))
 		o.Channels, o.Scratch = 1, scratch.InMemory
 		want, err := fileSize(t.Context(), o, rows)
 		must(t, err)

@@ -60,8 +60,6 @@ func withoutBlocks(o raster.Output) (plain raster.Output, times float64) {
 	plain.Format, plain.Tiling = "tiff", raster.Tiling{}
 	if o.Compression == "jpeg" {
 		plain.Format, plain.Compression, plain.Level, plain.Meta = "jpeg", "", 0, raster.Output{}.Meta
-	} else if o.Compression == "" {
-		_ = plain.SetCompression(raster.Named(o.Format).Writes.Usual) // all TIFFs have the same ones
 	}
 	blocks := o.Chunks()
 	for level, size := range blocks.Levels {

@@ -28,7 +28,7 @@ type Labels struct {
 }
 
 // OpenLabels opens a file of labels, and aligns it with p by its place on the map or by its size,
-// as 'halorun run --with' aligns a second input.
+// as 'halorun convert --with' aligns a second input.
 func (p *Image) OpenLabels(ctx context.Context, c Config) (*Labels, error) {
 	c.labels = true
 	own, err := Open(ctx, c)

@@ -70,7 +70,7 @@ func (l *level) check() error {
 	if l.rowBytes() <= mostRow {
 		return nil
 	}
-	return &raster.InputError{Name: l.plane.owner.Name, Err: fmt.Errorf("a row of %d pixels is too long to be shown; crop the image with 'halorun run'", l.Width)}
+	return &raster.InputError{Name: l.plane.owner.Name, Err: fmt.Errorf("a row of %d pixels is too long to be shown; crop the image with 'halorun convert'", l.Width)}
 }
 
 func (l *level) half() *level {

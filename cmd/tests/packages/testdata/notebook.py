@@ -81,7 +81,7 @@ assert [str(w.message).split()[0] for w in caught] == ["settings.GAIN", "setting
 settings.GAIN = 2
 del settings.NEW
 
-# convert has its own defaults, and replaces a file as run does.
+# The other parameters of brightness-contrast are neutral, and a result is replaced.
 assert np.array_equal(halorun.convert(a, None, "brightness-contrast:beta=-20", np=1), a.clip(20) - 20)
 for image in a, a + 1:
     halorun.convert(image, "converted.png", np=1)

@@ -53,8 +53,7 @@ for row in rows:
     assert row["half"] == row["pair2"] == row["sparse"] == "0.5", row
 
 # A notebook's model is known by its weights, and not by their addresses, which differ in a new kernel.
-Path("cloudpickle").symlink_to("/usr/lib/python3/dist-packages/cloudpickle")
-sys.path += [str(ROOT / "packaging/python"), str(Path.cwd())]
+sys.path.append(str(ROOT / "packaging/python"))
 save = importlib.import_module("halorun._pickling").save
 first, second = (copy.deepcopy(model.bn1).bfloat16() for _ in range(2))
 assert save(first, Path.cwd()) == save(second, Path.cwd())

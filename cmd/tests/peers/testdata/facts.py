@@ -100,7 +100,7 @@ class Source(NamedTuple):
     path: str
     facts: Facts
     unused: str = ""
-    flags: str = "--keep-all"
+    flags: str = ""
 
 
 def ramp(*shape: int) -> Any:
@@ -166,14 +166,13 @@ def written_by_gdal() -> Iterator[Source]:
                 gdal.Translate(path, f"{name}.tif")
                 yield Source(path, {k: facts[k] for k in kept(path, facts)}, OF_MAPS + "items points")
         if name in ("bands", "compound", "cover", "legend"):
-            yield Source(f"{name}.tif", facts, flags="--keep-all --reader gdal")
-    yield Source("heights.tif", MAPS["heights"], flags="")
+            yield Source(f"{name}.tif", facts, flags="--reader gdal")
     gdal.Translate("beside.tif", "heights.tif", options="-co PROFILE=BASELINE")
     yield Source("beside.tif", MAPS["heights"], OF_MAPS + "items")
     for day in "12":
         gdal.Translate(f"day{day}.tif", "heights.tif")
     for pattern, flags in [("day{c}.tif", "--bands 2"), ("day{t}.tif", "--project mean")]:
-        yield Source(pattern, {k: v for k, v in MAPS["heights"].items() if k != "names"}, flags="--keep-all " + flags)
+        yield Source(pattern, {k: v for k, v in MAPS["heights"].items() if k != "names"}, flags=flags)
 
 
 def kept(path: str, facts: Facts) -> set[str]:
@@ -224,7 +223,7 @@ def written_by_av() -> Source:
         stream = film.add_stream("ffv1", rate=4, width=32, height=32, pix_fmt="gray")
         for frame in [*(av.VideoFrame.from_ndarray(plane, "gray") for plane in ramp(3)), None]:
             film.mux(stream.encode(frame))
-    return Source("film.mkv", {"t": 0.25, "title": "Film"}, flags="--keep-all --reader video")
+    return Source("film.mkv", {"t": 0.25, "title": "Film"}, flags="--reader video")
 
 
 def read_by_nibabel(path: str) -> Facts:
@@ -361,7 +360,7 @@ def convert(sources: list[Source], name: str, output: str) -> Iterator[tuple[Sou
     if len(sources) > 1:
         Path("list").write_text("\n".join(source.path for source in sources))
         files = ["--pictures-log", f"{output}.log", "--output-name", "{n}." + ending, "@list", output]
-    command = [sys.argv[1], "run", "-n", "1", "--python", sys.executable, "--format", name]
+    command = [sys.argv[1], "convert", "-n", "1", "--python", sys.executable, "--format", name]
     command += [*sources[0].flags.split(), *files]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     if done.returncode:

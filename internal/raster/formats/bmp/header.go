@@ -56,7 +56,7 @@ func Parse(src *io.SectionReader, o source.Request) (*source.Header, error) {
 	if err := m.access(src); err != nil {
 		return nil, err
 	}
-	if o.Policy.KeepsAll && (m.bits == 16 || m.bits == 32) {
+	if m.bits == 16 || m.bits == 32 {
 		m.keepRange()
 	}
 	return m.Header, nil

@@ -323,7 +323,7 @@ func (b *batch) close(ctx context.Context, err error) {
 	if !keep {
 		b.drafts.remove()
 	}
-	if err == nil && b.record != nil {
+	if err == nil && b.record != nil && b.Many.List != "-" { // another list on stdin may have other images
 		removeAttempts(ctx, b.run, b.record.job)
 	}
 }

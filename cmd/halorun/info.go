@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -159,6 +160,10 @@ func describeFiles(c *cli.Context) error {
 	tableStores := storesOf(c)
 	if err := r.parseTable(tableStores); err != nil {
 		return err
+	}
+
+	if r.table != "" && isStdout(r.table) {
+		c.App.Writer = os.Stderr
 	}
 
 	var all []describedFile

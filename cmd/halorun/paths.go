@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"errors"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -50,7 +51,7 @@ func (o *runOptions) checkMetricsPath(c *cli.Context) error {
 	if err := o.checkWritten(c, []string{"metrics-file"}, append([]string{"log-db"}, logPathFlags...)); err != nil {
 		return err
 	}
-	if name == "-" || !locate(name, nil).regular() || files.IsRedirected(name) {
+	if name == "-" || !locate(name, nil).regular() {
 		return wrongFlag("metrics-file", " %s is not a regular file; name a file such as nightly.prom", name)
 	}
 	return nil
@@ -124,9 +125,26 @@ func (o *runOptions) checkWritten(c *cli.Context, flags, otherFlags []string) er
 		if err := checkReplaceable("--"+flag, name, format); err != nil {
 			return blame(flag, err)
 		}
+		if !isEmptyOrHas(name, ownMarks[flag]) {
+			return wrongFlag(flag, " %s is a file of another kind and will not be overwritten; name another file", name)
+		}
 		taken = append(taken, this)
 	}
 	return nil
+}
+
+// ownMarks has a text near the beginning of each kind of file that a flag replaces.
+var ownMarks = map[string]string{"report": `"exit_status":`, "pictures-log": `"state":`, "metrics-file": "# HELP halorun_"}
+
+// isEmptyOrHas reports whether a file is missing or empty, or has a text near its beginning.
+func isEmptyOrHas(path, text string) bool {
+	f, _, err := files.OpenRegular(path, os.O_RDONLY)
+	if err != nil {
+		return true // writing reports all else
+	}
+	defer f.Close()
+	begin, _ := io.ReadAll(io.LimitReader(f, 16<<10))
+	return len(begin) == 0 || strings.Contains(string(begin), text)
 }
 
 // checkReplaceable returns an error if a table, report or log would destroy a file of another

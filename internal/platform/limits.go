@@ -51,7 +51,7 @@ func SharedMemory() (all, available int64) {
 }
 
 // groupLimits returns the least limit of the groups, and what is left of them. The kernel takes back cached
-// files, so they count as free. Files of a tmpfs are not on these lists.
+// files and their names, so they count as free. Files of a tmpfs are not on these lists.
 func groupLimits(groups []string, all int64) (limit, left int64) {
 	limit, left = all, all
 	for _, dir := range groups {
@@ -66,7 +66,7 @@ func groupLimits(groups []string, all int64) (limit, left int64) {
 			continue
 		}
 		stat := read(dir + "/memory.stat") // without it, nothing counts as cached
-		cached := field(stat, prefix+"inactive_file ") + field(stat, prefix+"active_file ")
+		cached := field(stat, prefix+"inactive_file ") + field(stat, prefix+"active_file ") + field(stat, "slab_reclaimable ")
 		limit = min(limit, most)
 		left = min(left, max(0, most-number(dir+used)+cached))
 	}

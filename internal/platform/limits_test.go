@@ -36,7 +36,7 @@ func TestLimits(t *testing.T) {
 	write("two/a/memory.current", "900\n")
 	write("two/a/b/memory.max", "1000\n")
 	write("two/a/b/memory.current", "700\n")
-	write("two/a/b/memory.stat", "anon 5\ninactive_file 50\nactive_file 150\n")
+	write("two/a/b/memory.stat", "anon 5\ninactive_file 50\nactive_file 120\nslab_reclaimable 30\nslab_unreclaimable 9\n")
 
 	for name, most := range map[string]string{"high": "max", "both": "2000"} {
 		write(name+"/cgroup", "0::/a/"+name+"\n")

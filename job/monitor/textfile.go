@@ -3,6 +3,7 @@ package monitor
 import (
 	"bufio"
 	"bytes"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -58,7 +59,10 @@ func (t *Textfile) Close() error {
 }
 
 func (t *Textfile) write() error {
-	s := t.board.Snapshot()
+	s, isStream := t.board.Snapshot(), files.IsRedirected(t.path)
+	if isStream && s.End == nil { // it gets the metrics once
+		return nil
+	}
 	st := t.meter.Take(&s)
 	if s.End != nil && s.State == observe.Done {
 		t.lastSuccess = seconds(s.End.Time)
@@ -67,7 +71,15 @@ func (t *Textfile) write() error {
 	var b bytes.Buffer
 	// node_exporter joins all files of a folder, and drops samples whose labels are the same.
 	_ = writeFamilies(&b, all, "name", strings.TrimSuffix(filepath.Base(t.path), ".prom")) // a bytes.Buffer never fails
-	return files.Write(t.path, b.Bytes(), 0o644)                                           // node_exporter runs as another user
+	if !isStream {
+		return files.Write(t.path, b.Bytes(), 0o644) // node_exporter runs as another user
+	}
+	f, err := files.OpenOutput(t.path, os.O_WRONLY)
+	if err != nil {
+		return err
+	}
+	_, err = b.WriteTo(f)
+	return errors.Join(err, f.Close())
 }
 
 // endFamilies returns the metrics that only a file can show, because it outlasts the job.

@@ -6,7 +6,6 @@ import (
 	"errors"
 	stdimage "image"
 	"image/gif"
-	"image/jpeg"
 	"io"
 	"io/fs"
 	"os"
@@ -266,10 +265,4 @@ func TestStreamWithoutATemporaryFolder(t *testing.T) {
 	if _, err := Open(t.Context(), s.Store, os.DevNull, nil); Status(err) != StatusFailed || !testfacts.States(err, "TMPDIR") {
 		t.Errorf("status %d, %v", Status(err), err)
 	}
-}
-
-func (s *imageSite) greyJPEG() string {
-	var b strings.Builder
-	s.must(jpeg.Encode(&b, stdimage.NewGray(stdimage.Rect(0, 0, 4, 4)), nil))
-	return b.String()
 }

@@ -34,6 +34,7 @@ func (s *Store) Answer(ctx context.Context, message []byte) []byte {
 	}
 	b, _ := json.Marshal(answers) // never fails
 	// Of each further Grant, compression leaves little more than the signature.
+	//lint:ignore SA1019 S2 is fast enough, and needs no further library
 	return s2.Encode(nil, b)
 }
 

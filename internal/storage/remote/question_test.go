@@ -238,6 +238,7 @@ func TestGarbledMessagesAreRefused(t *testing.T) {
 			t.Errorf("%.20s has %d answers", message, len(got))
 		}
 	}
+	//lint:ignore SA1019 answers have S2
 	for _, answer := range [][]byte{[]byte("x"), s2.Encode(nil, []byte(`[{"Yes":1}]`)), s2.Encode(nil, []byte("[{},{}]"))} {
 		rank := remote.Connect(func(context.Context, []byte) ([]byte, error) { return answer, nil }, "")
 		if rank.Remove(t.Context(), "s3://b/a") == nil {

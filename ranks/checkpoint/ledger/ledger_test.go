@@ -445,6 +445,7 @@ func TestRowsThatAreRecords(t *testing.T) {
 func TestOtherRows(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "rows")
 	plain := make([]byte, 1000)
+	//lint:ignore SA1019 stored ledgers have S2
 	packed := s2.Encode(nil, plain)
 	e := Entry{0, 0, 10, 100, xxhash.Sum64(plain), true}
 	short, long, other := e, e, e

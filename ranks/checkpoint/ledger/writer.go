@@ -146,6 +146,7 @@ func (w *Writer) add(e Entry, rows [][]byte) (Place, error) {
 	if isWorthPacking(b[recordSize:]) {
 		packed := w.buffers.get(recordSize + s2.MaxEncodedLen(size))
 		defer w.buffers.put(packed)
+		//lint:ignore SA1019 stored ledgers have S2
 		if n := len(s2.Encode((*packed)[recordSize:], b[recordSize:])); n < size {
 			b, k = (*packed)[:recordSize+n], kindPacked
 		}
